@@ -22,7 +22,7 @@ OWN_FILES = $(BIN)/python -m supcore.workflow.launch.own_files $@ "$$REAL_FRAMES
 demo:
 	@echo "The demo attacks miniatures of the paper's three networks. It downloads no data, and takes 2 to 3 minutes on two cores."
 	@$(MAKE) --silent --no-print-directory $(VENV)/ready
-	@$(BIN)/python -m supcore.cli._demo
+	@$(BIN)/python -m supcore.cli.demo
 
 real: $(VENV)/ready
 	@frames=$$($(OWN_FILES)) && $(RUN) --configfile config/real.yaml $$frames

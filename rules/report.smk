@@ -35,7 +35,7 @@ rule benchmark_network:
             "device", "deterministic", "threads", "image_size", dataset=wc.dataset
         ),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
-        attacks=lambda wc: _benchmark_attacks(PLAN, wc.network),
+        attacks=lambda wc: benchmark_attacks(PLAN, wc.network),
         versions=versions(
             "images", "networks", "attack", "evaluation", "benchmark", "rows"
         ),

@@ -6,12 +6,12 @@ from pathlib import Path
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.errors import SupError
 from supcore.networks import save_weights
-from supcore.networks._spec.header import earlier_open_ranges
-from supcore.networks._spec.loader import load
-from supcore.networks._spec.metadata import WeightsOrigin, origin_of, record_origin
-from supcore.networks._spec.resolution import configured_spec
-from supcore.networks._spec.weights import VERIFICATION, VERIFIED
 from supcore.networks.loading.pretrained import verify_hash
+from supcore.networks.spec.header import earlier_open_ranges
+from supcore.networks.spec.loader import load
+from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
+from supcore.networks.spec.resolution import configured_spec
+from supcore.networks.spec.weights import VERIFICATION, VERIFIED
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.device import seed_everything
 from supcore.workflow.jobs.device import probing_device

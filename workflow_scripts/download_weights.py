@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from supcore.data.download import load_registry, obtain_checkpoint
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.loading.distilled import obtain_weights
+from supcore.networks.spec.architecture import Architecture
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

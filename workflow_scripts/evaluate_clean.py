@@ -10,9 +10,9 @@ from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.input_range_check import doubt_guess
 from supcore.evaluation.per_image_errors import evaluate, write_records
 from supcore.evaluation.predictions import predict_clean
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.autodetect.conventions import is_gray
 from supcore.networks.base import declared_attribute
+from supcore.networks.spec.architecture import Architecture
 from supcore.reporting.reproduction.published import validation_block
 from supcore.utils.files import write_text
 from supcore.utils.validation.plausibility import noting_doubts

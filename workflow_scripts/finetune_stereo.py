@@ -3,7 +3,7 @@
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
-from supcore.networks.loading.weight_differences import origin_header
+from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AdversarialFinetuning, AlternatingFinetuning
 from supcore.workflow.jobs.device import prepare_device

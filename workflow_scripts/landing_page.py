@@ -5,7 +5,7 @@ from pathlib import Path
 
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.display_names import print_run
-from supcore.reporting.html.rendering import _landing_page
+from supcore.reporting.html.rendering import landing_page
 from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reporting.reproduction.comparison import COLUMNS
@@ -67,7 +67,7 @@ with job(snakemake):
         errors = tolerance.shown(transfer, read_tables(snakemake), published)
         tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))
 
-    page = _landing_page(
+    page = landing_page(
         leaderboard(transfer, dict(params.attacked), stripes=settings["searches"]),
         read_csv(files.comparison, COLUMNS),
         read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from supcore.attack.options import _SCENE_BUDGETS, STRIPE_ROUNDS
+from supcore.attack.options import SCENE_BUDGETS, STRIPE_ROUNDS
 from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.stripe.resumable_search import (
@@ -56,9 +56,9 @@ with job(snakemake) as running:
         sup.train_step = 0
         finish_sup(sup, {"pattern": pattern, "predictions": trials}, (pairs, indices))
         history = [{"step": trials, "d1_clean": error}]
-    elif predictions in _SCENE_BUDGETS:
+    elif predictions in SCENE_BUDGETS:
         progress = StepProgress(
-            _SCENE_BUDGETS[predictions], name, running.log.info, unit="prediction", is_fresh=is_fresh
+            SCENE_BUDGETS[predictions], name, running.log.info, unit="prediction", is_fresh=is_fresh
         )
         sup, found = search_scene_stripes(
             networks,
@@ -88,7 +88,7 @@ with job(snakemake) as running:
         history = stripes_history(finished_search)
 
     # Save the SUP and the search history.
-    if predictions in _SCENE_BUDGETS:
+    if predictions in SCENE_BUDGETS:
         kind = "follow the scene" if found["scene_stripes"]["follows_scene"] else "have a constant disparity"
         running.log.info("result: the strongest stripes %s", kind)
     else:

@@ -6,7 +6,7 @@ from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.display_names import print_run
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
-from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
+from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
 from supcore.studies import make_study
 from supcore.studies.protocol.recorded import recorded_facts, settings_of_table
 from supcore.studies.ranking import Ranking
@@ -89,8 +89,8 @@ with job(snakemake) as running:
     if note:
         running.settings["caption_note"] = note
     matrices = [matrix.with_note(note) for matrix in matrices]
-    write_text(outputs.markdown, _with_protocol(document(matrices, to_markdown), protocol) + warnings)
-    write_text(outputs.latex, comments + _with_protocol(document(matrices, to_latex), protocol))
+    write_text(outputs.markdown, with_protocol(document(matrices, to_markdown), protocol) + warnings)
+    write_text(outputs.latex, comments + with_protocol(document(matrices, to_latex), protocol))
 
     note_backends(running, files.records)
     note_overlap(running, files.overlap)

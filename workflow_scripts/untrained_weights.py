@@ -1,9 +1,9 @@
 """Save a network's seeded initial weights. For a method without parameters, the file contains no tensors."""
 
 from supcore.networks import save_weights
-from supcore.networks._spec.loader import load
-from supcore.networks._spec.resolution import configured_spec
-from supcore.networks._spec.weights import VERIFICATION, VERIFIED
+from supcore.networks.spec.loader import load
+from supcore.networks.spec.resolution import configured_spec
+from supcore.networks.spec.weights import VERIFICATION, VERIFIED
 from supcore.utils.runtime.device import seed_everything
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.device import probing_device

@@ -52,7 +52,7 @@ def names_of(folder: str) -> Iterator[None]:
     plan = plan_of(*RUNS[folder])
     print_networks_of(folder)
     with (
-        patch.dict(display_names._RUN, plan.names, clear=True),
-        patch.dict(display_names._CHOSEN, plan.config.get("names", {})),
+        patch.dict(display_names.RUN, plan.names, clear=True),
+        patch.dict(display_names.CHOSEN, plan.config.get("names", {})),
     ):
         yield

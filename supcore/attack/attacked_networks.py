@@ -10,11 +10,11 @@ from torch import Tensor, nn
 
 from supcore.errors import NoGradientError, NotFiniteError, SupError
 from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.acceleration import kernels_for_attack
 from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.bare_modules import check_network
 
 logger = logging.getLogger(__name__)
 

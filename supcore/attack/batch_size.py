@@ -12,7 +12,7 @@ from supcore.attack.search_utils import seeded_prediction
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import SupError, lack_of_memory
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 from supcore.utils.runtime.device import forked_random_state
 
 ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do not benefit from batching

@@ -8,8 +8,8 @@ from torch import Tensor
 
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.base import declared_attribute
+from supcore.networks.spec.bare_modules import check_network
 
 Sides = tuple[int, int]
 
@@ -36,7 +36,7 @@ class RandomCrops:
     def __init__(
         self, shape: torch.Size, crop_size: Sides, tile_size: Sides, generator: torch.Generator | None
     ) -> None:
-        _check_crop_size(crop_size)
+        check_crop_size(crop_size)
         count, _, image_height, image_width = shape
         self.height = min(max(crop_size[0], tile_size[0]), image_height)
         self.width = min(max(crop_size[1], tile_size[1]), image_width)
@@ -57,7 +57,7 @@ def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork])
     A network with a fixed input size would resize the crop, which changes the scale of tiles and disparities.
     """
     if crop_size is not None:
-        _check_crop_size(crop_size)
+        check_crop_size(crop_size)
     for network in networks:
         check_network(network)
     if any(declared_attribute(network, "fixed_image_size") is not None for network in networks):
@@ -72,7 +72,7 @@ def _places(last: int, count: int, generator: torch.Generator | None) -> list[in
     return torch.randint(last + 1, (count,), generator=generator, device="cpu").tolist()
 
 
-def _check_crop_size(crop_size: object) -> None:
+def check_crop_size(crop_size: object) -> None:
     """Raise a SupError unless ``crop_size`` is a pair of positive integers."""
     sides = crop_size if isinstance(crop_size, tuple | list) else ()
     if len(sides) != 2 or not all(isinstance(side, Integral) and int(side) > 0 for side in sides):

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, get_args
 
-from supcore.utils._numbers import make_fields_plain
+from supcore.utils.plain_numbers import make_fields_plain
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -171,7 +171,7 @@ class SupOptions:
 MULTISTART_STEPS = 144
 
 # For each `multistart` round except the last: the minimum useful number of initializations, their number at the default
-# budget, and the steps per initialization. See supcore/attack/sup/_multistart.py.
+# budget, and the steps per initialization. See supcore/attack/sup/multistart.py.
 _ROUNDS = {"screening": (1, 6, 8), "contenders": (2, 3, 12), "variations": (1, 3, 8), "finalists": (2, 2, 10)}
 _FEWEST_STEPS = 6  # an optimization needs about this many steps to settle on a frequency
 
@@ -292,7 +292,7 @@ SEARCHED_PAIRS = 8
 # The maximum number of predictions of each network in the search for stripes that follow the scene.
 SCENE_PREDICTIONS = 300
 # The same limit for each value of the configuration key `stripes` that selects such a search.
-_SCENE_BUDGETS: Mapping[object, int] = {"scene": SCENE_PREDICTIONS, "wide": 470}
+SCENE_BUDGETS: Mapping[object, int] = {"scene": SCENE_PREDICTIONS, "wide": 470}
 # The approximate number of predictions in the search among plain stripes, without those of the five clean pairs.
 QUICK_PREDICTIONS = 60
 

@@ -5,7 +5,7 @@ images, and ``folds`` splits them. ``fold_attacks`` runs the searches in ``scree
 ``pool`` of known perturbations. ``universal`` does this for all folds, and ``aggregation`` combines the results.
 ``attacks`` and ``measurements`` implement the baselines and the per-image attacks. ``checks`` detects gradient masking
 and other causes of false robustness. ``run_state`` checkpoints finished attacks, and ``progress`` estimates the
-remaining time. ``_full_resolution`` evaluates the strongest perturbations again at the scenes' original resolution.
+remaining time. ``full_resolution`` evaluates the strongest perturbations again at the scenes' original resolution.
 
 The package and its main function have the same name, so ``from supcore import benchmark`` imports the package. Import
 the function with ``from supcore.benchmark import benchmark``.

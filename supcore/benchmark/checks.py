@@ -20,7 +20,7 @@ from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX, is_far_ahead
 from supcore.errors import NoGradientError
-from supcore.evaluation._shifted_view_check import MOST_LAGGING, predict, predict_each
+from supcore.evaluation.shifted_view_check import MOST_LAGGING, predict, predict_each
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.base import declared_attribute
@@ -182,7 +182,7 @@ def _with_noise(left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
     return left + left_noise, right + right_noise
 
 
-def _saturation(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor) -> float:
+def saturation(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor) -> float:
     """Return the fraction of disparities that image noise leaves unchanged. Arguments as for :func:`steadiness`.
 
     After a very sharp softmax, only the few pixels that are about to switch have a gradient. An output that is rounded

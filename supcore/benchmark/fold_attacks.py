@@ -17,7 +17,7 @@ from supcore.attack.stripe.screening_search import race_stripes, stripe_predicti
 from supcore.attack.sup.seen_pairs import HEADER
 from supcore.benchmark.attacks import EPSILON, EPSILONS
 from supcore.benchmark.folds import Fold
-from supcore.benchmark.measurements import STRIPES, WHITE_BOX, _controls, _target, reference_for
+from supcore.benchmark.measurements import STRIPES, WHITE_BOX, controls, evaluation_target, reference_for
 from supcore.benchmark.pairs import LARGE, image_size_of
 from supcore.benchmark.pool import POOL, PoolEntry
 from supcore.benchmark.progress import PassCost
@@ -28,8 +28,8 @@ from supcore.benchmark.screening.waves import race_textures
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.acceleration import networks_of_library
+from supcore.networks.spec.architecture import Architecture
 from supcore.perturbation.compact import Wave, packed
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
@@ -370,8 +370,8 @@ class FoldAttacks:
         tested = self.fold.tested
 
         def measure(batch: int) -> dict[Any, Any]:
-            target = replace(_target(self._network, tested, batch), metrics=["bad1"])
-            records = evaluate(target, _controls(self._network, tested, self._run.seed))
+            target = replace(evaluation_target(self._network, tested, batch), metrics=["bad1"])
+            records = evaluate(target, controls(self._network, tested, self._run.seed))
             counted = records[(records["reference"] == reference_for(tested)) & (records["n_valid"] > 0)]
             return {source: rows[["d1", "bad1"]].to_dict("list") for source, rows in counted.groupby("source")}
 

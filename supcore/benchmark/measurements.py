@@ -29,7 +29,7 @@ SINGLE_PAIRS = 8  # number of pairs that per-image attacks are measured on
 PIXELS_AT_ONCE = 8 * 96 * 192  # the maximum pixels per view in a CPU batch: as many as eight demo scenes
 
 
-def _controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) -> list[Condition]:
+def controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) -> list[Condition]:
     """Return the baseline conditions: clean images, and random ±epsilon noise."""
     image_size = image_size_of(pairs)
     epsilon = epsilon_text(EPSILON)
@@ -75,7 +75,7 @@ def _on_single_pairs(
 ) -> pd.DataFrame:
     chosen = [pairs[index] for index in single_pairs(pairs)]
     batches = run.batches if run else Batches()
-    records = batches.attempt(lambda size: evaluate(_target(network, chosen, size), conditions))
+    records = batches.attempt(lambda size: evaluate(evaluation_target(network, chosen, size), conditions))
     counted = records[(records["reference"] == reference_for(chosen)) & (records["n_valid"] > 0)]
     return counted.pivot(index="image", columns="source", values="d1").astype(float)
 
@@ -85,7 +85,7 @@ def single_pairs(pairs: Sequence[StereoPair]) -> list[int]:
     return evenly_spaced(range(len(pairs)), scale_by_image_size(SINGLE_PAIRS, pairs))
 
 
-def _per_image_work(pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool) -> PassCost:
+def per_image_work(pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool) -> PassCost:
     """Estimate the numbers of passes that :func:`errors_under_single_attacks` needs."""
     count = len(single_pairs(pairs))
     apgd = attacks.apgd_work(is_random) if has_gradient else PassCost()
@@ -100,7 +100,7 @@ def reference_for(pairs: Sequence[StereoPair]) -> str:
     return "ground_truth" if has_truth else "clean"
 
 
-def _target(network: StereoNetwork, pairs: Sequence[StereoPair], on_gpu: int = 1) -> Target:
+def evaluation_target(network: StereoNetwork, pairs: Sequence[StereoPair], on_gpu: int = 1) -> Target:
     """Create the evaluation target. The batch size is ``on_gpu`` on a GPU, and is limited by pixel count on a CPU."""
     height, width = image_size_of(pairs)
     on_cpu = max(1, PIXELS_AT_ONCE // (height * width))

@@ -6,7 +6,7 @@ from pathlib import PurePath
 from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.display_names import network_label
 from supcore.evaluation.miniatures import stored_miniature
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 
 # The display names of stereo methods that occur in stored results, but are not built-in networks.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}

@@ -8,8 +8,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from supcore.attack.search_utils import evenly_spaced
-from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
+from supcore.data.given_pairs import cropped_pair
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.errors import SupError

@@ -83,7 +83,7 @@ class Progress:
 
 
 @contextmanager
-def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[None]:
+def counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[None]:
     """Count the passes through a network within the context, except for trial calls, and close ``progress`` on exit."""
     estimate = network.estimate
     is_method = "estimate" not in vars(network)

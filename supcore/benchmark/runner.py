@@ -15,8 +15,8 @@ from torch.utils.data import Dataset
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.batch_size import Batches
 from supcore.benchmark import checks
-from supcore.benchmark._full_resolution import whole_scene_errors
 from supcore.benchmark.attacks import EPSILON
+from supcore.benchmark.full_resolution import whole_scene_errors
 from supcore.benchmark.measurements import (
     APGD,
     STRIPES,
@@ -29,25 +29,25 @@ from supcore.benchmark.network_names import origin_name, retraining
 from supcore.benchmark.open_data import IDENTITY as OPEN_DATA
 from supcore.benchmark.pairs import BenchmarkPairs, digest_of, divided, scale_by_image_size, street_scenes
 from supcore.benchmark.pool import given_entries
-from supcore.benchmark.progress import PassCost, Progress, _counting_passes
+from supcore.benchmark.progress import PassCost, Progress, counting_passes
 from supcore.benchmark.result import BenchmarkResult
 from supcore.benchmark.run_state import RunState, refuse_retired_run
 from supcore.benchmark.universal import UniversalAttacks
 from supcore.benchmark.version import PROTOCOL, VERSION, check_protocol
-from supcore.data._given_pairs import GivenPairs, doubt_truth, given_pairs
 from supcore.data.dataset import StereoPair, stack_pairs
+from supcore.data.given_pairs import GivenPairs, doubt_truth, given_pairs
 from supcore.errors import NotFiniteError, SupError
 from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.input_range_check import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.bare_modules import check_network
-from supcore.networks._spec.metadata import WeightsOrigin, origin_of
 from supcore.networks.base import declared_attribute, precision_of
-from supcore.utils._numbers import to_builtin
-from supcore.utils._process.default_device import cpu_as_default
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.bare_modules import check_network
+from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of
+from supcore.utils.plain_numbers import to_builtin
+from supcore.utils.process.default_device import cpu_as_default
 from supcore.utils.runtime.device import forked_random_state, seed_everything
 from supcore.utils.runtime.resume import OWN_CODE_KEY, network_identity
 from supcore.utils.runtime.stage_versions import versions_of
@@ -172,7 +172,7 @@ def benchmark(
             run.resume(checkpoint, job, network.device)
 
         # Run the attacks.
-        with _counting_passes(network, run.progress):
+        with counting_passes(network, run.progress):
             run.progress.begin(attacks.work(is_random), seconds)
             progress("universal attacks")
             result |= attacks.universal(numbers)
@@ -316,7 +316,7 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, flo
     numbers["steadiness"] = checks.steadiness(network, left, right, gradients)
     of_gradient = (time.perf_counter() - begin) / len(left)
     if gradients.any():
-        numbers["saturation"] = checks._saturation(network, left, right, gradients)
+        numbers["saturation"] = checks.saturation(network, left, right, gradients)
     # At reduced precision, the finite-difference steps would be lost to rounding.
     if gradients.any() and network.precision == "float32" and not declared_attribute(network, "is_quantized"):
         numbers["evenness"] = batches.attempt(partial(checks.evenness, network, left, right, gradients))

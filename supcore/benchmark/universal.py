@@ -12,13 +12,13 @@ from supcore.benchmark.aggregation import OWN, constant_error, outcome, transfer
 from supcore.benchmark.checks import warnings_of
 from supcore.benchmark.fold_attacks import Effort, FoldAttacks, takes_whole_pool
 from supcore.benchmark.folds import folds_of
-from supcore.benchmark.measurements import _per_image_work
+from supcore.benchmark.measurements import per_image_work
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.benchmark.pool import PoolEntry, names_its_pairs, shipped_entries
 from supcore.benchmark.progress import PassCost
 from supcore.benchmark.result import BenchmarkResult
 from supcore.benchmark.run_state import RunState
-from supcore.evaluation._shifted_view_check import following
+from supcore.evaluation.shifted_view_check import following
 from supcore.networks import StereoNetwork
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -73,7 +73,7 @@ class UniversalAttacks:
     def work(self, is_random: bool) -> PassCost:
         """Estimate the numbers of passes that all attacks need, including the per-image attacks."""
         parts = [fold_attacks.work(self._shipped, self._given, self._whole_pool) for fold_attacks in self._contests]
-        parts.append(_per_image_work(self._tested, self._has_gradient, is_random))
+        parts.append(per_image_work(self._tested, self._has_gradient, is_random))
         parts.append(PassCost(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
         return PassCost(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
 

@@ -35,7 +35,7 @@ from supcore.cli.common.options import (
 from supcore.cli.common.reproduction_commands import add_commands, training_command
 from supcore.cli.common.streams import is_streaming, log_line, pluralize, say_written
 from supcore.errors import SupError
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 
 if TYPE_CHECKING:
     from supcore.benchmark.result import BenchmarkResult

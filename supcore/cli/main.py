@@ -16,9 +16,9 @@ from supcore.cli.run import plan, run
 from supcore.cli.show import show
 from supcore.cli.table import print_tables
 from supcore.errors import SupError, lack_of_memory
-from supcore.networks._spec.advice import entered_by
-from supcore.utils._process.terminal_isolation import prepare_process
+from supcore.networks.spec.advice import entered_by
 from supcore.utils.imports import EXTRA
+from supcore.utils.process.terminal_isolation import prepare_process
 
 _OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # optional packages that only reports need
 

@@ -81,7 +81,7 @@ def print_tables(
     from supcore.evaluation.columns import CLEAN, NOISE
     from supcore.evaluation.display_names import print_names
     from supcore.reporting.tabular.latex_tables import to_latex
-    from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
+    from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
     from supcore.reporting.tabular.selection import only_named
     from supcore.utils.files import write_text
 
@@ -117,9 +117,9 @@ def print_tables(
     # A paper needs the protocol description only once, so omit it when tables are selected by label.
     protocol = study._protocol(rows) if label is None else ""
     if output and output.suffix == ".md":
-        text = _with_protocol(document(matrices, to_markdown), protocol)
+        text = with_protocol(document(matrices, to_markdown), protocol)
     else:
-        text = _with_protocol(document(matrices, partial(to_latex, intervals=intervals, caption=caption)), protocol)
+        text = with_protocol(document(matrices, partial(to_latex, intervals=intervals, caption=caption)), protocol)
     if output is None:
         click.echo(text, nl=False)
     else:

@@ -1,7 +1,7 @@
 """Image corruptions: the paper's corruptions, the fifteen of ImageNet-C, and simulated faults of sensors and rigs.
 
-``registry`` lists the corruptions, and ``apply`` applies them to tensors. ``effects``, ``sensor`` and ``_rig``
-implement them. ``_rig_faults`` defines the rig faults without importing OpenCV, so that a run can be planned quickly.
+``registry`` lists the corruptions, and ``apply`` applies them to tensors. ``effects``, ``sensor`` and ``rig``
+implement them. ``rig_faults`` defines the rig faults without importing OpenCV, so that a run can be planned quickly.
 
 Names without a prefix are the corruptions in the SUP authors' code. That code lists an eleventh, ``impulse_noise``, but
 does not implement it; use ``imagenet_c_impulse_noise`` instead. The authors' code needs ImageMagick for

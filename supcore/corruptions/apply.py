@@ -4,7 +4,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.corruptions import _rig
+from supcore.corruptions import rig
 from supcore.corruptions.registry import find_corruption
 from supcore.errors import SupError
 from supcore.utils.validation.inputs import InputError, check_tensor
@@ -55,7 +55,7 @@ def corrupt(
     for number, clean in enumerate(batch):
         # The arguments of the corruption: the parameters of the severity, and a generator if it is random.
         arguments = entry.severities[int(severity) - 1]
-        if entry.function is _rig.roll:
+        if entry.function is rig.roll:
             arguments = (*arguments, stretch)
         if generator is not None and entry.random:
             seed = torch.randint(2**63 - 1, (), generator=generator, device=generator.device)

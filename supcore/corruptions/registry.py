@@ -10,8 +10,8 @@ from typing import Any
 
 import numpy as np
 
-from supcore.corruptions import _rig, effects, sensor
-from supcore.corruptions._rig_faults import RIG_NAMES, is_rig, rig_magnitudes
+from supcore.corruptions import effects, rig, sensor
+from supcore.corruptions.rig_faults import RIG_NAMES, is_rig, rig_magnitudes
 from supcore.errors import SupError
 from supcore.utils.imports import find_entry
 
@@ -177,7 +177,7 @@ def _rig_fault(name: str) -> Corruption:
     fault, magnitudes = rig_magnitudes(name)
     severities = tuple((magnitude,) for magnitude in magnitudes)
     description = fault.description(magnitudes[0])
-    return Corruption(getattr(_rig, fault.name), severities, False, description, (len(severities) + 1) // 2, True)
+    return Corruption(getattr(rig, fault.name), severities, False, description, (len(severities) + 1) // 2, True)
 
 
 CORRUPTIONS: dict[str, Corruption] = {
@@ -223,7 +223,7 @@ def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
-def _default_severities(name: str) -> list[int]:
+def default_severities(name: str) -> list[int]:
     """Return the severities that a study or a group evaluates: all of a rig fault, and otherwise the default one."""
     corruption = find_corruption(name)
     return list(range(1, len(corruption.severities) + 1)) if is_rig(name) else [corruption.default_severity]

@@ -5,7 +5,7 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import NamedTuple
 
-from supcore.data.image_io import _read_pixels, decoding, stored_map
+from supcore.data.image_io import decoding, read_pixels, stored_map
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
@@ -66,7 +66,7 @@ def _problem(file: str) -> _Problem | None:
 
 def _is_decoded(file: str) -> bool:
     try:
-        _read_pixels(file)
+        read_pixels(file)
     except SupError:
         return False
     return True

@@ -17,9 +17,9 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from supcore.data._gray_levels import doubts_about_levels
 from supcore.data.encodings import SATURATED, numbered, range_text
 from supcore.data.file_hashes import Known, contents_digest
+from supcore.data.gray_levels import doubts_about_levels
 from supcore.data.image_io import (
     read_class_map,
     read_disparity,
@@ -30,7 +30,7 @@ from supcore.data.image_io import (
 )
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import CROP, StereoSample
-from supcore.data.plausibility import _views_of, warn_of_doubts
+from supcore.data.plausibility import views_of, warn_of_doubts
 from supcore.errors import SupError
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.plausibility import report_failed_checks
@@ -104,7 +104,7 @@ class StereoDataset(Dataset[StereoPair]):
 
     def _load(self, index: int) -> StereoPair:
         sample = self.samples[index]
-        views, levels = _views_of(sample)
+        views, levels = views_of(sample)
         doubts = doubts_about_levels(levels)
         if doubts and not self._has_warned:
             self._has_warned = True
@@ -192,7 +192,7 @@ def _completed(sample: StereoSample, views: Sequence[np.ndarray], image_size: tu
     return _pair_at(size, left, right, disparity, classes)
 
 
-def _resized_pair(pair: StereoPair, size: tuple[int, int]) -> StereoPair:
+def resized_pair(pair: StereoPair, size: tuple[int, int]) -> StereoPair:
     """Resize a pair in memory to (H, W), exactly as a pair from files is resized."""
     left, right = (view.permute(1, 2, 0).contiguous().numpy() for view in (pair.left, pair.right))
     return _pair_at(size, left, right, pair.disparity[0].numpy(), pair.classes[0].numpy())
@@ -216,7 +216,7 @@ def _pair_at(
 
 def stored_pair(sample: StereoSample) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """Read a pair at its stored size: both views, H×W×3 uint8 RGB, and H×W float32 disparities, 0 where unknown."""
-    views, _ = _views_of(sample)  # the caller checks gray levels for many pairs at once, in `warn_of_doubts`
+    views, _ = views_of(sample)  # the caller checks gray levels for many pairs at once, in `warn_of_doubts`
     pair = _completed(replace(sample, segmentation=""), views, None)
     return pair.left.permute(1, 2, 0).numpy(), pair.right.permute(1, 2, 0).numpy(), pair.disparity[0].numpy()
 

@@ -13,9 +13,9 @@ from typing import Any
 import numpy as np
 import torch
 
-from supcore.data._gray_levels import TOPIC
 from supcore.data.dataset import StereoDataset, StereoPair, load, pairs_digest
 from supcore.data.file_hashes import Known, known_contents
+from supcore.data.gray_levels import TOPIC
 from supcore.data.manifest import StereoSample, read_manifest
 from supcore.errors import SupError
 from supcore.utils.files import atomic_path, read_json, sha256, write_json

@@ -15,8 +15,8 @@ import cv2
 import numpy as np
 from PIL import Image, ImageFile, ImageOps
 
-from supcore.data._gray_levels import Levels, doubts_about_levels, measure_levels, stretched
 from supcore.data.encodings import BITS, KITTI_SCALE, range_text
+from supcore.data.gray_levels import Levels, doubts_about_levels, measure_levels, stretched
 from supcore.errors import SupError
 from supcore.utils.files import atomic_path, require_regular
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
@@ -73,7 +73,7 @@ def read_images(
         value_range: the stored values that become 0 and 255 in all views; an alternative to ``bits``. Other values are
             clipped, and NaN is black. Epsilon is a fraction of this range. Required for floating-point images.
     """
-    images, levels = _read_views(paths, bits, value_range)
+    images, levels = read_views(paths, bits, value_range)
     report_failed_checks(*doubts_about_levels(levels))
     return images
 
@@ -83,7 +83,7 @@ def comparable_pixels(path: str | Path) -> np.ndarray:
 
     The values are those of :func:`read_image`, or the raw values if an 8-bit conversion would lose too much detail.
     """
-    pixels = _read_pixels(path)
+    pixels = read_pixels(path)
     if pixels.stored.dtype == np.uint8 or not _fits_16_bits(pixels.stored):
         return pixels.stored
     (image,) = _by_bits([path], [pixels], None)
@@ -91,11 +91,11 @@ def comparable_pixels(path: str | Path) -> np.ndarray:
     return pixels.stored if levels and levels.loss else image
 
 
-def _read_views(
+def read_views(
     paths: Sequence[str | Path], bits: int | None, value_range: Sequence[float] | None
 ) -> tuple[list[np.ndarray], list[Levels]]:
     """Read images as :func:`read_images` does, and also return gray-level statistics for the rescaled images."""
-    views = [_read_pixels(path) for path in paths]
+    views = [read_pixels(path) for path in paths]
     if value_range is None:
         images = _by_bits(paths, views, bits)
     else:
@@ -147,7 +147,7 @@ def _upper_bits(image: np.ndarray, bits: int) -> np.ndarray:
     return (image >> (bits - 8)).astype(np.uint8)
 
 
-def _read_pixels(path: str | Path) -> _Pixels:
+def read_pixels(path: str | Path) -> _Pixels:
     """Decode an image of any bit depth."""
     with decoding(path, "image") as unread:
         has_deep_colors = _has_deep_colors(unread)
@@ -177,7 +177,7 @@ def _read_pixels(path: str | Path) -> _Pixels:
     return _Pixels(colors, colors)
 
 
-def _is_deep(image: ImageFile.ImageFile) -> bool:
+def is_deep(image: ImageFile.ImageFile) -> bool:
     """Return whether an opened, not yet decoded image has more than 8 bits per channel."""
     return image.mode in (*GRAY16, "F") or _has_deep_colors(image)
 
@@ -189,7 +189,7 @@ def read_top_rows(path: str | Path, rows: int) -> np.ndarray:
     the time.
     """
     with decoding(path, "image") as image:
-        if not _is_deep(image):
+        if not is_deep(image):
             top = (0, 0, image.width, min(rows, image.height))
             is_stored_by_row = image.format == "PNG" and not image.info.get("interlace")
             if is_stored_by_row:

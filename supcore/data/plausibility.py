@@ -8,9 +8,9 @@ from typing import TypeVar
 
 import numpy as np
 
-from supcore.data._gray_levels import Levels, doubts_about_levels
 from supcore.data.encodings import numbered, parsed_range
-from supcore.data.image_io import _is_deep, _read_views, decoding
+from supcore.data.gray_levels import Levels, doubts_about_levels
+from supcore.data.image_io import decoding, is_deep, read_views
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 from supcore.utils.validation.correspondence import (
@@ -78,7 +78,7 @@ def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
     report_failed_checks(*failed_checks)
 
 
-def _doubt_truth_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
+def doubt_truth_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
     """Report the failed checks of ground truth that a user has passed as arrays, together with its two views."""
     if pairs:
         remedy = "convert it to pixels at the size of the images, for example in the argument read"
@@ -98,20 +98,20 @@ def _levels_of(sample: StereoSample) -> list[Levels]:
     """Return gray-level statistics for the views of a pair. Images that need no rescaling are skipped."""
     try:
         with decoding(sample.left, "image") as left, decoding(sample.right, "image") as right:
-            if not (sample.value_range or _is_deep(left) or _is_deep(right)):
+            if not (sample.value_range or is_deep(left) or is_deep(right)):
                 return []
-        return _views_of(sample)[1]
+        return views_of(sample)[1]
     except SupError:
         return []  # the error is raised later, when the pair is used
 
 
-def _views_of(sample: StereoSample) -> tuple[list[Image], list[Levels]]:
+def views_of(sample: StereoSample) -> tuple[list[Image], list[Levels]]:
     """Read both views of a pair as H×W×3 uint8, and return them with their gray-level statistics."""
     bits = int(sample.bits) if sample.bits else None
     value_range = parsed_range(sample.value_range)
     if sample.value_range and value_range is None:
         raise SupError(f"{sample.left}: its value_range is {sample.value_range!r}; write one such as '0:4095'")
-    return _read_views((sample.left, sample.right), bits, value_range)
+    return read_views((sample.left, sample.right), bits, value_range)
 
 
 def _spread(samples: Sequence[StereoSample], most: int) -> list[StereoSample]:

@@ -11,9 +11,9 @@ import cv2
 import numpy as np
 from PIL import ImageOps
 
-from supcore.data._gray_levels import doubts_about_levels, measure_levels, stretched
 from supcore.data.dataset import png_names
 from supcore.data.encodings import range_text
+from supcore.data.gray_levels import doubts_about_levels, measure_levels, stretched
 from supcore.data.image_io import LARGEST_VALUE, decoding, read_image
 from supcore.data.pairing import IMAGES, VIDEOS, by_number, matching_files
 from supcore.errors import SupError

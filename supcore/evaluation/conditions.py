@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import torch
 from torch import Tensor
 
-from supcore.corruptions._rig_faults import is_rig
+from supcore.corruptions.rig_faults import is_rig
 from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.seeding import torch_generator

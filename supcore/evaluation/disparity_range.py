@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.base import declared_attribute
+from supcore.networks.spec.architecture import Architecture
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 MOST_PAIRS = 50  # the number of evenly spaced pairs that are checked, at most

@@ -8,8 +8,8 @@ from typing import Any
 from supcore.evaluation.columns import CLEAN, NOISE, REFERENCES, SEARCHED
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS
+from supcore.networks.spec.architecture import Architecture
 
 _DATASETS = {
     "kitti2012": "KITTI 2012",
@@ -67,9 +67,9 @@ _DEMO = ["psmnet", "psmnet_deform25", "deeppruner", "psmnet_deform25_patchmatch"
 
 # The networks and SUP sources of the current run, each mapped to the networks that it attacks. This is global state,
 # like Matplotlib's settings, because every function that displays a name needs it, including those in custom studies.
-_RUN: dict[str, Sequence[str]] = {}
+RUN: dict[str, Sequence[str]] = {}
 # Display names that the user has chosen.
-_CHOSEN: dict[str, str] = {}
+CHOSEN: dict[str, str] = {}
 # The run's networks whose layers differ from the published ones, and the sources and designs named after them.
 _MINIATURES: dict[str, Miniature] = {}
 
@@ -96,8 +96,8 @@ def network_label(name: str, miniature: Miniature | None) -> str:
         >>> network_label("psmnet_deform25", find_miniature("psmnet_deform25", {"block_counts": [1, 2, 1, 1]}))
         'mini PSMNet +5 DC'
     """
-    if name in _CHOSEN:
-        return _CHOSEN[name]
+    if name in CHOSEN:
+        return CHOSEN[name]
     printed = published_label(name)
     if miniature is None or not printed.startswith(tuple(_NAMES.values())):
         return printed  # a custom name cannot be mistaken for a published network
@@ -114,10 +114,10 @@ def published_label(name: str) -> str:
     if len(networks) > 1:
         return _label_of_ensemble(name, networks)
     tile = re.fullmatch(r"tile(\d+)(?:x(\d+))?", name)
-    if tile and name not in _RUN:
+    if tile and name not in RUN:
         return f"tiles of {tile[1]} × {tile[2] or tile[1]}"
     tall = re.fullmatch(r"tall(\d+)", name)
-    if tall and name not in _RUN:
+    if tall and name not in RUN:
         return f"full-height tiles of width {tall[1]}"
     architecture = Architecture(name)
     if architecture.is_imported:
@@ -128,7 +128,7 @@ def published_label(name: str) -> str:
 def _label_of_ensemble(source: str, networks: Sequence[str]) -> str:
     """Join the names of the attacked networks, and append the source's name if another source has the same networks."""
     joined = " + ".join(display_name(network) for network in networks)
-    sources_of_these = [other for other, attacked in _RUN.items() if list(attacked) == list(networks)]
+    sources_of_these = [other for other, attacked in RUN.items() if list(attacked) == list(networks)]
     if len(sources_of_these) == 1:
         return joined
     return f"{joined} ({source.replace('_', ' ')})"
@@ -188,9 +188,9 @@ def print_run(names: Mapping[str, Sequence[str]]) -> None:
         names: the run's networks and SUP sources, each mapped to the networks that it attacks.
     """
     latest = dict(names)
-    earlier = {name: networks for name, networks in _RUN.items() if name not in latest}
-    _RUN.clear()
-    _RUN.update(latest | earlier)
+    earlier = {name: networks for name, networks in RUN.items() if name not in latest}
+    RUN.clear()
+    RUN.update(latest | earlier)
 
 
 def print_names(names: Mapping[str, str]) -> None:
@@ -199,7 +199,7 @@ def print_names(names: Mapping[str, str]) -> None:
     Args:
         names: the display name for each name used in files, such as ``{"my_network": "Ours"}``.
     """
-    _CHOSEN.update(names)
+    CHOSEN.update(names)
 
 
 def print_miniatures(networks: Mapping[str, Mapping[str, Any]]) -> None:
@@ -235,7 +235,7 @@ def miniature_note(name: str, miniature: Miniature) -> str:
 
 def attacked_by(source: str) -> Sequence[str]:
     """Return the networks that a SUP source attacks: by default, the network of the same name; none for stripes."""
-    return _RUN.get(source, [] if source in ("horizontal_stripes", SEARCHED) else [source])
+    return RUN.get(source, [] if source in ("horizontal_stripes", SEARCHED) else [source])
 
 
 def run_labels() -> list[str]:
@@ -244,11 +244,11 @@ def run_labels() -> list[str]:
     If no run is registered, as in a notebook, all known names are returned, the demo's networks first. Other custom
     names, such as dataset names, come last.
     """
-    names = list(_RUN)
+    names = list(RUN)
     if not names:
         others = [name for name in _NAMES if name not in _DEMO]
         names = [*_DEMO, *others]
-    names += [name for name in _CHOSEN if name not in names]
+    names += [name for name in CHOSEN if name not in names]
     return [display_name(name) for name in names]
 
 
@@ -286,9 +286,9 @@ def ordered(names: Iterable[str]) -> list[str]:
     of its configuration, see :func:`print_run`, and then all remaining names in the order of :func:`name_key`.
     """
     remaining = set(names)
-    patterns = [name for name, networks in _RUN.items() if not networks]
+    patterns = [name for name, networks in RUN.items() if not networks]
     # List horizontal stripes as a fixed pattern even if no run has registered their name.
-    if "horizontal_stripes" not in _RUN:
+    if "horizontal_stripes" not in RUN:
         patterns.append("horizontal_stripes")
-    leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, SEARCHED, *_RUN]))
+    leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, SEARCHED, *RUN]))
     return [name for name in leading if name in remaining] + sorted(remaining.difference(leading), key=name_key)

@@ -16,10 +16,10 @@ from torch import Tensor
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.metrics import d1_error, valid_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.advice import overriding_advice
 from supcore.networks.autodetect.probing import RIVAL, KnownPair
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
+from supcore.networks.spec.advice import overriding_advice
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS, own_options
+from supcore.networks.spec.architecture import Architecture
 
 # The options that determine a network's layers. Other options, such as the disparity range or the number of iterations,
 # only affect how the same weights are run.

@@ -13,7 +13,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.errors import NoGradientError, SupError
-from supcore.networks._invalid_pixels import find_marker
+from supcore.networks.invalid_pixels import find_marker
 from supcore.networks.third_party import ThirdPartyState
 from supcore.ops.convolution_kernels import faster_precision
 from supcore.utils.runtime.device import at_least_float32

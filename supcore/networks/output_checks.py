@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from supcore.errors import SupError
-from supcore.networks._invalid_pixels import find_marker
+from supcore.networks.invalid_pixels import find_marker
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
 from supcore.utils.validation.correspondence import Image, Map, factor_text, fit_of, number_text
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks

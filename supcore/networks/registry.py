@@ -12,7 +12,7 @@ from typing import Any, get_type_hints
 from supcore.errors import SupError, known_names
 from supcore.utils.imports import is_import_path
 from supcore.utils.imports.source_files import located
-from supcore.utils.validation.options import _as_annotated, check_options
+from supcore.utils.validation.options import as_annotated, check_options
 
 
 @dataclass(frozen=True)
@@ -205,7 +205,7 @@ def make_options(name: str, entry: NetworkEntry, class_of_options: Any, options:
         types = {}
     declared = fields(class_of_options)
     known = {option.name: types.get(option.name, option.type) for option in declared}
-    options = _as_annotated(known, options)
+    options = as_annotated(known, options)
     check_options(f"network {name}", known, options)
 
     # YAML has lists where the options are tuples.

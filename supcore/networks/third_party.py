@@ -12,8 +12,8 @@ import torch
 from torch import Tensor
 
 from supcore.errors import SupError, sanitized
-from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.backward import image_gradients
+from supcore.networks.gpu_limits import sampling_in_parts
 from supcore.utils.runtime.device import forked_random_state
 
 # Matches the errors that PyTorch's layers raise when a feature map is too small.

@@ -26,7 +26,7 @@ def compiled_soft_argmin(logits: Tensor, depths: Tensor, rows: Tensor, instructi
         raise ValueError(f"soft-argmin: logits of {tuple(logits.shape)} do not fit the interpolation")
     if not all(tensor.dtype == torch.float32 and tensor.is_cpu for tensor in (logits, depths, rows)):
         raise ValueError("soft-argmin: the kernel needs torch.float32 on cpu")
-    disparity: Tensor = _SoftArgmin.apply(logits, _Neighbors(depths), _Neighbors(rows), instructions)
+    disparity: Tensor = _SoftArgmin.apply(logits, Neighbors(depths), Neighbors(rows), instructions)
     return disparity
 
 
@@ -37,7 +37,7 @@ def plain_soft_argmin(depths: Tensor, rows: Tensor, logits: Tensor) -> Tensor:
     return (enlarged.softmax(dim=1) * candidates).sum(dim=1, keepdim=True)
 
 
-class _Neighbors:
+class Neighbors:
     """A linear interpolation in the kernel's format. Keeps alive the tensors that ``pointers`` refers to."""
 
     def __init__(self, matrix: Tensor) -> None:
@@ -52,7 +52,7 @@ class _SoftArgmin(torch.autograd.Function):
     """Soft-argmin that saves only the coarse logits, and recomputes their softmax in the backward pass."""
 
     @staticmethod
-    def forward(ctx: Any, logits: Tensor, depths: _Neighbors, rows: _Neighbors, instructions: str) -> Tensor:
+    def forward(ctx: Any, logits: Tensor, depths: Neighbors, rows: Neighbors, instructions: str) -> Tensor:
         ctx.save_for_backward(logits)
         ctx.settings = (depths, rows, instructions)
         disparity = logits.new_empty(len(logits), 1, len(rows.lower), logits.shape[-1])
@@ -71,7 +71,7 @@ class _SoftArgmin(torch.autograd.Function):
         return grad_logits, None, None, None
 
 
-def _call(kernel: Any, logits: Tensor, depths: _Neighbors, rows: _Neighbors, *tensors: Tensor) -> None:
+def _call(kernel: Any, logits: Tensor, depths: Neighbors, rows: Neighbors, *tensors: Tensor) -> None:
     """Run a kernel on the logits and additional contiguous tensors. The last tensor receives the output."""
     logits = logits.contiguous()
     volume = Volume(len(logits), logits.shape[-1], depths.pointers, rows.pointers, logits.data_ptr())

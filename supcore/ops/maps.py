@@ -8,7 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.ops.compiled_soft_argmin import _Neighbors
+from supcore.ops.compiled_soft_argmin import Neighbors
 from supcore.ops.convolution_kernels import kernels
 from supcore.ops.frozen.convolution import check_readable
 from supcore.ops.second_derivatives import plain_gradients
@@ -23,17 +23,17 @@ def enlarged(maps: Tensor, size: Sequence[int], instructions: str) -> Tensor:
 
 
 @lru_cache(maxsize=64)
-def _neighbors(coarse: int, fine: int) -> _Neighbors:
+def _neighbors(coarse: int, fine: int) -> Neighbors:
     """Return PyTorch's linear interpolation from length ``coarse`` to ``fine``, in the kernel's format."""
     identity = torch.eye(coarse, dtype=torch.float32, device="cpu")
-    return _Neighbors(F.interpolate(identity[None], fine, mode="linear")[0].t())
+    return Neighbors(F.interpolate(identity[None], fine, mode="linear")[0].t())
 
 
 class _Enlarge(torch.autograd.Function):
     """Bilinear upsampling or its adjoint. Each is the backward pass of the other."""
 
     @staticmethod
-    def forward(ctx: Any, maps: Tensor, axes: Sequence[_Neighbors], is_adjoint: bool, instructions: str) -> Tensor:
+    def forward(ctx: Any, maps: Tensor, axes: Sequence[Neighbors], is_adjoint: bool, instructions: str) -> Tensor:
         ctx.settings = (axes, not is_adjoint, instructions)
         rows, columns = (axis.pointers for axis in axes)
         size = (rows.coarse, columns.coarse) if is_adjoint else (rows.fine, columns.fine)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from supcore.evaluation.conditions import Condition
     from supcore.evaluation.per_image_errors import Row
     from supcore.evaluation.predictions import Target
-    from supcore.studies._encoders import Encoder
+    from supcore.studies.encoders import Encoder
     from supcore.workflow.planning.plan import Plan
 else:
     pd = LazyModule("pandas")
@@ -93,7 +93,7 @@ class Features(UnderOwnSups):
         """
         from supcore.evaluation.conditions import Condition
         from supcore.evaluation.per_image_errors import records_table
-        from supcore.studies._encoders import Encoder, NotExaminable
+        from supcore.studies.encoders import Encoder, NotExaminable
 
         try:
             encoder = Encoder(target.network, self.settings.get("stages", {}).get(target.name))
@@ -119,7 +119,7 @@ class Features(UnderOwnSups):
 
     def _rows(self, target: Target, encoder: Encoder, conditions: Sequence[Condition]) -> Iterator[Row]:
         from supcore.metrics import valid_pixels
-        from supcore.studies._encoders import correlation
+        from supcore.studies.encoders import correlation
 
         for batch in target.batches():
             clean = encoder.features(batch.left, batch.right)

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 from supcore import reporting
 from supcore.attack.options import OPTIMIZERS
 from supcore.reporting.reproduction.published import PublishedResults
-from supcore.studies._captions import listed, shapes_in_words, with_images
 from supcore.studies.base import DerivedStudy
+from supcore.studies.captions import listed, shapes_in_words, with_images
 from supcore.studies.transfer import Transfer
 from supcore.utils.imports import LazyModule
 
@@ -107,12 +107,14 @@ class Ranking(DerivedStudy):
 
     def _matrices(self, table: pd.DataFrame, metric: str) -> Iterator[tuple[str, reporting.Matrix]]:
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
-        from supcore.reporting.leaderboards.printing import _ranking_matrices
+        from supcore.reporting.leaderboards.printing import annotated_ranking_matrices
 
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
         ranked = self._ranked(table, metric)
-        matrices = _ranking_matrices(ranked, metric, failed, self._objective(table), self._transfer._second_datasets())
+        matrices = annotated_ranking_matrices(
+            ranked, metric, failed, self._objective(table), self._transfer._second_datasets()
+        )
         for (dataset, epsilon), matrix in matrices.items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))

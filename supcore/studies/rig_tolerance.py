@@ -9,12 +9,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
-from supcore.corruptions._rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
+from supcore.corruptions.rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, SETTING
 from supcore.evaluation.display_names import attack_words, display_name, ordered
 from supcore.reporting.reproduction.published import PublishedResults
-from supcore.studies._captions import listed
 from supcore.studies.base import DerivedStudy
+from supcore.studies.captions import listed
 from supcore.studies.corruptions import Corruptions
 from supcore.utils.imports import LazyModule
 

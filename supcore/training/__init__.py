@@ -5,8 +5,8 @@ truth (``supervised``). ``finetuning/`` adds perturbations, and can use the netw
 ``pseudo_labels``. ``distillation/`` uses the predictions of another network as labels. ``distributed`` trains in
 several processes.
 
-``_defense`` implements :func:`supcore.defend`. It trains the network with the ``_defaults``, and compares the errors
-``_before_after`` the training under new ``_attacks``. ``removed_methods`` protects checkpoints that cannot be resumed.
+``defense`` implements :func:`supcore.defend`. It trains the network with the ``defaults``, and compares the errors
+``before_after`` the training under new ``attacks``. ``removed_methods`` protects checkpoints that cannot be resumed.
 """
 
 from typing import TYPE_CHECKING
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
-    from supcore.training._defense import defend
+    from supcore.training.defense import defend
     from supcore.training.finetuning import AlternatingFinetuning
     from supcore.training.finetuning.sup_finetuning import AdversarialFinetuning
     from supcore.training.options import Piecewise, TrainingOptions

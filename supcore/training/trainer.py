@@ -16,10 +16,10 @@ from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
 from supcore.networks.output_checks import is_of_library, network_name
-from supcore.training._optimizers import new_optimizer
 from supcore.training.distillation import Distillation
 from supcore.training.distributed import Shard, freeze_batch_norm, run_processes, training_statistics
 from supcore.training.finetuning import Finetuning, mixed_weights
+from supcore.training.optimizers import new_optimizer
 from supcore.training.options import TrainingOptions
 from supcore.training.removed_methods import protect_checkpoint
 from supcore.training.supervised import Supervised

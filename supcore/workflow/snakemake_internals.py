@@ -26,10 +26,10 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
 
-from supcore.utils._process.terminal_isolation import prepare_process
-from supcore.workflow._cluster.cpus import cpus_with_memory
-from supcore.workflow._cluster.partitions import Partitions, lists_gpus
-from supcore.workflow._cluster.resources import Site
+from supcore.utils.process.terminal_isolation import prepare_process
+from supcore.workflow.cluster.cpus import cpus_with_memory
+from supcore.workflow.cluster.partitions import Partitions, lists_gpus
+from supcore.workflow.cluster.resources import Site
 
 NEWEST_TESTED = (9, 27)
 # The resources that take effect on the compute node instead of at job submission.

@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from supcore.utils._cache.archive import link_or_copy
+from supcore.utils.cache.archive import link_or_copy
 from supcore.utils.files import atomic_files, write_text
 from supcore.utils.files.package_files import SHIPPED, expanded
 

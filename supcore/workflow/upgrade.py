@@ -19,17 +19,17 @@ from typing import Any
 from supcore import __version__
 from supcore.errors import file_errors
 from supcore.networks.registry import is_onnx_file, is_own
-from supcore.utils._cache.hashing import SCRATCH, HashCache
-from supcore.utils._cache.record import Hashes, Record
-from supcore.utils._cache.restore import Copy
-from supcore.utils._cache.result import Result
+from supcore.utils.cache.hashing import SCRATCH, HashCache
+from supcore.utils.cache.record import Hashes, Record
+from supcore.utils.cache.restore import Copy
+from supcore.utils.cache.result import Result
 from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.imports.source_files import own_sources
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.utils.runtime.provenance import read_provenance
-from supcore.workflow._kinds.job_networks import networks_of
-from supcore.workflow._kinds.pair_hashes import read_pairs, selection_of
+from supcore.workflow.kinds.job_networks import networks_of
+from supcore.workflow.kinds.pair_hashes import read_pairs, selection_of
 
 # The parts of a results folder that every upgrade regenerates. SUPs and weights are archived by the result cache.
 _REGENERATED = ("tables", "figures", "leaderboard.json")

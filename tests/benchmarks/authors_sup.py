@@ -24,7 +24,7 @@ from supcore.evaluation.intervals import mean_interval
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
 from supcore.workflow.config.configuration import read_plan
-from supcore.workflow.jobs.memory import keep_freed_memory
+from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
 EPSILON = 0.02
 TILE = 64

@@ -26,15 +26,15 @@ import torch.nn.functional as F
 from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore import load_pretrained
 from supcore.data import StereoDataset
-from supcore.data._given_pairs import given_pairs
 from supcore.data.dataset import StereoPair
+from supcore.data.given_pairs import given_pairs
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample, read_manifest
 from supcore.perturbation import StereoPerturbation
 from supcore.training import validate
-from supcore.training._attacks import attack_target
-from supcore.training._before_after import DefenseCheck
-from supcore.training._check_budget import check_efforts
+from supcore.training.attacks import attack_target
+from supcore.training.before_after import DefenseCheck
+from supcore.training.check_budget import check_efforts
 from supcore.utils.files import read_json, sha256
 from supcore.utils.files.package_files import SHIPPED
 from supcore.utils.files.tensors import read_tensors

@@ -20,7 +20,7 @@ from examples.defense import Rounded
 from supcore import StereoPerturbation, UniversalAttack
 from supcore.networks import build_network, load_pretrained, load_weights
 from supcore.networks.acceleration import accelerate
-from supcore.workflow.jobs.memory import keep_freed_memory
+from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
 # Both engines would report to their makers. OpenVINO does not if it cannot import its package for that.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from supcore import load_pretrained
 from supcore.data.download import load_registry
-from supcore.networks.loading.weight_differences import save_difference
+from supcore.networks.loading.finetuning_deltas import save_difference
 from supcore.utils.files import sha256
 from supcore.utils.files.tensors import read_tensors
 

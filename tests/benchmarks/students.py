@@ -20,7 +20,7 @@ from supcore.data.manifest import read_manifest
 from supcore.studies.offsets import _recorded_offsets
 from supcore.training import validate
 from supcore.utils.files import read_json, sha256
-from supcore.workflow.jobs.memory import keep_freed_memory
+from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
 MOVE = 10  # px
 

@@ -10,7 +10,7 @@ import shlex
 from itertools import pairwise
 from pathlib import Path
 
-from supcore.benchmark._full_resolution import whole_scene_errors
+from supcore.benchmark.full_resolution import whole_scene_errors
 from supcore.benchmark.open_data import open_folds
 from supcore.benchmark.pool import read_entry
 from supcore.benchmark.runner import weights_hash

@@ -43,7 +43,7 @@ class StereoModel(PairModel):
 @pytest.fixture(autouse=True)
 def _surroundings(tmp_path, monkeypatch):
     """A working directory with the configuration and the examples; names and styles of a page end with it."""
-    monkeypatch.setattr(display_names, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "CHOSEN", {})
     monkeypatch.setattr(style, "STYLE", style.STYLE | {"savefig.dpi": 50})  # nobody looks at the figures
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)

@@ -129,7 +129,7 @@ def test_commands_of_a_page_run(page, tmp_path, monkeypatch):
     for name in ("resources", "examples"):
         (tmp_path / name).symlink_to(REPOSITORY / name)
     shutil.copytree(REPOSITORY / "reference_results/demo", tmp_path / "results/tables")
-    monkeypatch.setattr(display_names, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "CHOSEN", {})
     for arguments in supcore_commands()[page]:
         if arguments[0] == "run":  # planned, in a process of its own as any Snakemake
             command = [sys.executable, "-m", "supcore.cli", "run", "--dry-run", *arguments[1:]]

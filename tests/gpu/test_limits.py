@@ -16,8 +16,8 @@ from torch.utils.checkpoint import checkpoint
 from supcore.attack.batch_size import ON_GPU, Batches
 from supcore.benchmark.open_data import IMAGE_SIZE
 from supcore.networks import NETWORKS, StereoNetwork, build_network
-from supcore.networks._gpu_limits import SamplingInParts
 from supcore.networks.backward import image_gradients
+from supcore.networks.gpu_limits import SamplingInParts
 
 aten = torch.ops.aten
 

@@ -13,8 +13,8 @@ from safetensors.torch import load, save_file
 
 from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
-from supcore.utils._cache.hashing import HashCache
-from tests.unit.networks.loading.test_weight_differences import by_name, write_difference
+from supcore.utils.cache.hashing import HashCache
+from tests.unit.networks.loading.test_finetuning_deltas import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly
 

@@ -115,8 +115,8 @@ def test_a_table_with_printed_names_is_made_once_and_commands_print_the_same_nam
         (["leaderboard", table], "leaderboard.html", "s | network"),
         (["export-card", sup, "--transfer", table], "card.md", "Chang's \\| network"),
     ]:
-        monkeypatch.setattr(display_names, "_RUN", {})
-        monkeypatch.setattr(display_names, "_CHOSEN", {})
+        monkeypatch.setattr(display_names, "RUN", {})
+        monkeypatch.setattr(display_names, "CHOSEN", {})
         supcore(*command, "-o", tmp_path / file)
         printed = (tmp_path / file).read_text()
         assert name in printed

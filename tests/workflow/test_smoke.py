@@ -10,7 +10,7 @@ import pytest
 from supcore.attack.sup.seen_pairs import warn_of_seen_pairs
 from supcore.data.manifest import read_manifest
 from supcore.ops.convolution_kernels import convolution_backend
-from supcore.workflow.launch._console import status_lines
+from supcore.workflow.launch.console import status_lines
 from tests.workflow.conftest import SMOKE, forked_snakemake, is_record, supcore
 
 pytestmark = pytest.mark.workflow

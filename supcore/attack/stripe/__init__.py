@@ -5,5 +5,5 @@ and ``resumable_search`` runs the search on a dataset. ``plain_stripes`` provide
 horizontal stripes, as a baseline and as an initialization for gradient-based attacks.
 
 ``screening_search`` searches stripes of any period with :mod:`supcore.attack.screening`. The benchmark and the search
-for stripes that follow the scene (``_scene_search``) share this module.
+for stripes that follow the scene (``scene_search``) share this module.
 """

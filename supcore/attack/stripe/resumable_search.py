@@ -14,8 +14,8 @@ from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS, Goal
 from supcore.attack.search_utils import evenly_spaced, seeded_prediction
-from supcore.attack.stripe._scene_search import SEARCHES, WIDE_SEARCHES, ResumableScenes, strongest_stripes
 from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
+from supcore.attack.stripe.scene_search import SEARCHES, WIDE_SEARCHES, ResumableScenes, strongest_stripes
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
 from supcore.attack.stripe.stripes import Stripes
@@ -25,8 +25,8 @@ from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
 from supcore.metrics import d1_error, target_success
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.determinism import doubt_repetition
+from supcore.networks.spec.bare_modules import check_network
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.runtime.seeding import derived_seed, torch_generator

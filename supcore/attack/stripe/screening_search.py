@@ -55,7 +55,7 @@ def race_stripes(
     root = math.sqrt(effort)
 
     # Screen gray stripes across the parameter ranges, then try the best patterns in the other colors.
-    starts = _starts(scale_by_effort(STARTS, effort), *_start_ranges(profile is not None, wide), generator)
+    starts = _starts(scale_by_effort(STARTS, effort), *start_ranges(profile is not None, wide), generator)
     field = screening.ranked(starts, 1)[: scale_by_effort(10, effort)]
     colored = []
     for wave in screening.ranked(field, 2)[: scale_by_effort(1, effort)]:
@@ -84,7 +84,7 @@ def repeating(wave: Wave, width: int) -> Wave:
     return wave._replace(across=max(1, round(wave.across * width)) / width)
 
 
-def _start_ranges(follows_scene: bool, wide: bool) -> tuple[_Range, _Range, _Range]:
+def start_ranges(follows_scene: bool, wide: bool) -> tuple[_Range, _Range, _Range]:
     """Return the ranges of the initial vertical periods (px), horizontal periods (px) and shifts (periods)."""
     if not follows_scene:
         return PERIODS_DOWN, PERIODS_ACROSS, SHIFTS
@@ -99,11 +99,11 @@ def _starts(
     for across, down, shift in qmc.Halton(3, seed=generator).random(count).tolist():
         slant = 1 if generator.random() < 0.5 else -1
         shift = shifts[0] + shift * (shifts[1] - shifts[0])
-        waves.append(Wave(slant * _frequency(down, *periods_down), _frequency(across, *periods_across), shift))
+        waves.append(Wave(slant * frequency(down, *periods_down), frequency(across, *periods_across), shift))
     return waves
 
 
-def _frequency(place: float, shortest: float, longest: float) -> float:
+def frequency(place: float, shortest: float, longest: float) -> float:
     """Interpolate logarithmically between two periods in pixels, at ``place`` in [0, 1], and return the frequency."""
     return math.pow(shortest / longest, place) / shortest
 
@@ -114,14 +114,14 @@ def _neighbors(wave: Wave, count: int, reach: float, generator: np.random.Genera
     while len(waves) < count:
         for slant in (1, -1):
             down, across, shift = (reach * generator.normal(size=3)).tolist()
-            waves.append(_changed(wave, down, across, shift))
-            waves.append(_changed(wave._replace(down=slant * wave.down), -down, -across, -shift))
+            waves.append(changed(wave, down, across, shift))
+            waves.append(changed(wave._replace(down=slant * wave.down), -down, -across, -shift))
         locked = repeating(wave, STRIDE)
         waves.append(locked._replace(down=round(wave.down * STRIDE) / STRIDE, phase=generator.random()))
     return waves[:count]
 
 
-def _changed(wave: Wave, down: float, across: float, shift: float) -> Wave:
+def changed(wave: Wave, down: float, across: float, shift: float) -> Wave:
     """Add ``down`` and ``across`` to the log frequencies of a wave, and a third of ``shift`` to its shift."""
     return wave._replace(
         down=wave.down * math.exp(down), across=wave.across * math.exp(across), shift=(wave.shift + shift / 3) % 1

@@ -14,13 +14,13 @@ from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.optimization_state import Row
 from supcore.attack.sup.reference_pairs import validation_indices
 from supcore.attack.sup.seen_pairs import MOST
-from supcore.data._given_pairs import Read, chosen_pairs, given_pairs
 from supcore.data.dataset import StereoDataset
+from supcore.data.given_pairs import Read, chosen_pairs, given_pairs
 from supcore.networks import StereoNetwork
 from supcore.networks.eval_mode import evaluation_mode
 from supcore.perturbation import StereoPerturbation
-from supcore.utils._numbers import to_builtin
-from supcore.utils._process.default_device import cpu_as_default
+from supcore.utils.plain_numbers import to_builtin
+from supcore.utils.process.default_device import cpu_as_default
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 from supcore.utils.validation.inputs import InputError

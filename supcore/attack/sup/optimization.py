@@ -10,12 +10,12 @@ import numpy as np
 from supcore.attack.attacked_networks import as_networks, describe, frozen
 from supcore.attack.options import DECIDED_ERROR, STILL_GROWING, SupOptions
 from supcore.attack.search_utils import compare_with_search, evenly_spaced
-from supcore.attack.sup._multistart import Multistart
-from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of, with_tiles
 from supcore.attack.sup.convergence import STARTS, Continuation, Continued, Step
+from supcore.attack.sup.multistart import Multistart
 from supcore.attack.sup.optimization_state import Row, history_row
 from supcore.attack.sup.reference_pairs import MOST_PAIRS
-from supcore.attack.sup.seen_pairs import _drawn_pairs, finish_sup
+from supcore.attack.sup.run import Candidate, Run, take_step, tiles_of, with_tiles
+from supcore.attack.sup.seen_pairs import drawn_pairs, finish_sup
 from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.data.dataset import StereoDataset
 from supcore.errors import NoGradientError
@@ -108,7 +108,7 @@ def optimize_sup(
         scores = {name: round(candidate.score, 3) for name, candidate in candidates.items()}
         header = {"start": selected, "candidates": scores, "chosen_by": run.state.score_column}
 
-    used = [(training, _drawn_pairs(len(training), options))]
+    used = [(training, drawn_pairs(len(training), options))]
     if options.selects_on_validation:
         used.insert(0, (validation, list(range(len(validation)))))
 

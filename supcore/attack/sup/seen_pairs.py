@@ -16,12 +16,12 @@ from torch import nn
 
 from supcore.attack.options import SupOptions
 from supcore.attack.search_utils import evenly_spaced
-from supcore.attack.sup._run import ordered_batches
-from supcore.data._given_pairs import original_of
+from supcore.attack.sup.run import ordered_batches
 from supcore.data.dataset import StereoDataset
+from supcore.data.given_pairs import original_of
 from supcore.data.image_io import comparable_pixels
 from supcore.data.manifest import StereoSample
-from supcore.networks._spec.metadata import origin_of
+from supcore.networks.spec.origin_and_options import origin_of
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files.tensors import is_safetensors, read_tensors
 
@@ -53,7 +53,7 @@ def _hash_in(pairs: StereoDataset, index: int) -> str:
     return pixel_hash(original.left.permute(1, 2, 0).numpy())
 
 
-def _drawn_pairs(count: int, options: SupOptions) -> list[int]:
+def drawn_pairs(count: int, options: SupOptions) -> list[int]:
     """List the indices of the training pairs that an optimization uses, each once and in the order of their use."""
     return list(dict.fromkeys(chain.from_iterable(ordered_batches(count, options))))
 
@@ -72,7 +72,7 @@ def seen_pairs(
         start: the file of the SUP that the optimization started from. The pairs of that SUP come first.
         validation: the validation pairs. They are included if they were used to select among initializations.
     """
-    hashes = [pair_hash(samples[index]) for index in _drawn_pairs(len(samples), options)[:MOST]]
+    hashes = [pair_hash(samples[index]) for index in drawn_pairs(len(samples), options)[:MOST]]
     if options.selects_on_validation:
         hashes = [*map(pair_hash, validation[:MOST]), *hashes]
     if start:
@@ -92,7 +92,7 @@ def tuning_header(network: nn.Module, samples: Sequence[StereoSample]) -> dict[s
     return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}
 
 
-def _tuning_header_of(network: nn.Module, pairs: StereoDataset, indices: Sequence[int]) -> dict[str, list[str]]:
+def tuning_header_of(network: nn.Module, pairs: StereoDataset, indices: Sequence[int]) -> dict[str, list[str]]:
     """Return the :func:`tuning_header` for some pairs of a dataset, which need not have files."""
     hashes = [_hash_in(pairs, index) for index in evenly_spaced(indices, MOST)]
     return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}

@@ -11,10 +11,10 @@ from torch import Tensor
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.screening import MOST_BANDS, Mix, Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import repeating
-from supcore.attack.sup._run import take_step
+from supcore.attack.sup.run import take_step
 from supcore.attack.sup.two_stages import TwoStageAttack, repeated_down, smooth_d1
 from supcore.attack.sup.universal import UniversalAttack
-from supcore.benchmark.screening._matching_costs import has_matching_costs, mislead_costs
+from supcore.benchmark.screening.matching_costs import has_matching_costs, mislead_costs
 from supcore.errors import NotFiniteError
 from supcore.networks import StereoNetwork, StereoOutput
 from supcore.perturbation.compact import Wave

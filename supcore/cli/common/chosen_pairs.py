@@ -70,7 +70,7 @@ class PairOptions:
         Args:
             network_arguments: the values of :func:`~supcore.cli.common.options.network_options`.
             to_attack: whether a SUP will be optimized on the pairs; see
-                :func:`~supcore.evaluation.published.paper_data.paper_pairs`.
+                :func:`~supcore.evaluation.published.paper_datasets.paper_pairs`.
         """
         pairs = self._find(network_arguments, to_attack)
         self._tell_of_resizing(pairs)

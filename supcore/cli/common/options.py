@@ -17,7 +17,7 @@ from supcore.cli.common.streams import STANDARD_OUTPUT, is_streamed, is_streamin
 from supcore.data.encodings import parsed_range
 from supcore.data.pairing import IMAGES, as_glob
 from supcore.errors import SupError
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files import check_output
 from supcore.utils.files.package_files import expanded, resolve_path
 from supcore.utils.imports import make_own_code_importable
@@ -332,10 +332,10 @@ def chosen_dataset(
     """Return the pairs selected by :func:`dataset_options`, by default at the paper's image size.
 
     ``cache`` is the download folder. The last three arguments are passed to
-    :func:`~supcore.evaluation.published.paper_data.paper_pairs`.
+    :func:`~supcore.evaluation.published.paper_datasets.paper_pairs`.
     """
     from supcore.evaluation.published.open_data import dataset_root
-    from supcore.evaluation.published.paper_data import paper_pairs
+    from supcore.evaluation.published.paper_datasets import paper_pairs
 
     if ":" in dataset:
         make_own_code_importable()
@@ -516,7 +516,7 @@ def chosen_network(
     from supcore.networks.acceleration import accelerate
     from supcore.networks.custom.environment import building_on
     from supcore.utils.runtime.device import seed_everything, use_full_float32
-    from supcore.workflow.jobs.memory import keep_freed_memory
+    from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
     # Set up the process in the same way as a workflow job.
     architecture = Architecture(network)

@@ -11,8 +11,8 @@ from click.core import ParameterSource
 from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.data.encodings import range_text
 from supcore.errors import SupError
-from supcore.networks._spec.metadata import origin_of
-from supcore.training._defaults import METHOD
+from supcore.networks.spec.origin_and_options import origin_of
+from supcore.training.defaults import METHOD
 from supcore.training.removed_methods import REMOVED_METHODS
 from supcore.utils.files import read_json, sha256
 
@@ -108,7 +108,7 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
     For a dataset with a default training split, the benchmark uses the dataset's other frames. Otherwise, the command
     contains placeholders such as ``OTHER_LEFT`` or ``OTHER_FRAMES`` for the user to fill in.
     """
-    from supcore.evaluation.published.paper_data import training_split
+    from supcore.evaluation.published.paper_datasets import training_split
 
     given = click.get_current_context().params
     words = [

@@ -1,6 +1,6 @@
 """``supcore defend``: make a network robust by fine-tuning it on perturbed pairs.
 
-The command calls :func:`supcore.defend`. With ``--finished``, ``_blend_weights`` blends fine-tuned and original
+The command calls :func:`supcore.defend`. With ``--finished``, ``blend_weights`` blends fine-tuned and original
 weights.
 """
 
@@ -32,8 +32,8 @@ from supcore.cli.common.options import (
 from supcore.cli.common.reproduction_commands import COMMAND, benchmark_command, command_without_output, mixing_command
 from supcore.cli.common.streams import is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
-from supcore.networks._spec.architecture import Architecture
-from supcore.training._defaults import CROP_SIZES, FOR_LARGE, FOR_SMALL, METHOD, MOST_HELD_OUT, THOROUGH
+from supcore.networks.spec.architecture import Architecture
+from supcore.training.defaults import CROP_SIZES, FOR_LARGE, FOR_SMALL, METHOD, MOST_HELD_OUT, THOROUGH
 
 if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
@@ -139,7 +139,7 @@ def defend(output: Path, **given: Any) -> None:
     """
     from supcore import training
     from supcore.networks import save_weights
-    from supcore.training._defense import check_method
+    from supcore.training.defense import check_method
 
     name = given["network"]
     if Architecture(name).is_onnx:
@@ -182,7 +182,7 @@ def defend(output: Path, **given: Any) -> None:
 
 def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> None:
     """Validate the options passed with ``--finished``, and write the blended weights."""
-    from supcore.cli.defend._blend_weights import write_mix
+    from supcore.cli.defend.blend_weights import write_mix
 
     if not _is_given("original_share"):
         raise click.UsageError("--finished requires the fraction of the original weights; add --original-share")
@@ -213,7 +213,7 @@ def _written_before(output: Path, test: str) -> Iterator[None]:
 def _found_pairs(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset":
     """Return the pairs that the options specify."""
     from supcore.data.plausibility import OTHER_UNIT
-    from supcore.evaluation.published.paper_data import training_split
+    from supcore.evaluation.published.paper_datasets import training_split
     from supcore.utils.validation.plausibility import FailedCheck, noted_doubts, report_failed_checks
 
     # Fine-tuning defaults to the training split, whereas evaluation defaults to the reported split.

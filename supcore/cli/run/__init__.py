@@ -1,7 +1,7 @@
 """``supcore run`` runs the workflow in any folder, and ``supcore plan`` lists the results that it would compute.
 
-``_planned_jobs`` counts the jobs of a dry run, ``_job_lines`` prints the finished jobs of a real run, ``_warnings``
-drops repeated warnings, and ``_usage_errors`` shortens the errors of Snakemake's argument parser.
+``planned_jobs`` counts the jobs of a dry run, ``job_lines`` prints the finished jobs of a real run, ``unique_warnings``
+drops repeated warnings, and ``usage_errors`` shortens the errors of Snakemake's argument parser.
 """
 
 import logging
@@ -65,10 +65,10 @@ def run(arguments: tuple[str, ...]) -> None:
     --unlock      Remove the lock left by a run that was killed.
     """  # noqa: D301
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
-    from supcore.cli.run._job_lines import JobLines
-    from supcore.cli.run._planned_jobs import JobTable
-    from supcore.cli.run._usage_errors import MissingPluginError, parsed_options, without_cluster
-    from supcore.cli.run._warnings import each_warning_once
+    from supcore.cli.run.job_lines import JobLines
+    from supcore.cli.run.planned_jobs import JobTable
+    from supcore.cli.run.unique_warnings import each_warning_once
+    from supcore.cli.run.usage_errors import MissingPluginError, parsed_options, without_cluster
     from supcore.utils.files.package_files import shipped_file
     from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files

@@ -2,7 +2,7 @@
 
 For built-in networks, ``batch_norm`` folds the batch norms and ``instance_norm`` replaces the instance norms. Other
 networks keep their layers: ``third_party_kernels`` checks whether our compiled kernels work for them, and
-``plain_layout`` dispatches their convolutions to these kernels.
+``convolution_dispatch`` dispatches their convolutions to these kernels.
 """
 
 from collections.abc import Iterator
@@ -11,7 +11,6 @@ from weakref import WeakKeyDictionary
 
 from torch import nn
 
-from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.acceleration.batch_norm import CONVOLUTIONS, fold_batch_norm
 from supcore.networks.acceleration.instance_norm import InstanceNorm2d
 from supcore.networks.acceleration.third_party_kernels import ForeignKernels
@@ -20,6 +19,7 @@ from supcore.networks.fast.compiled_convolution import CompiledConvolution, comp
 from supcore.networks.fast.fusion import FusedSequential
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
+from supcore.networks.spec.bare_modules import check_network
 from supcore.ops.allocation import CHANNELS_LAST
 
 # The kernels of networks that were attacked without `accelerate`. Keeping them avoids repeating their trial runs.

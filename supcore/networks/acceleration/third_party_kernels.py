@@ -18,7 +18,7 @@ import torch
 from torch import Tensor
 
 from supcore.errors import sanitized
-from supcore.networks.acceleration.plain_layout import Convolutions
+from supcore.networks.acceleration.convolution_dispatch import Convolutions
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.ops.convolution_kernels import VARIABLE

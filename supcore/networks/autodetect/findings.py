@@ -2,9 +2,9 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
-from supcore.networks._spec.advice import overriding_advice
 from supcore.networks.autodetect.conventions import InputConvention
 from supcore.networks.autodetect.probing import Conventions
+from supcore.networks.spec.advice import overriding_advice
 
 
 def findings(

@@ -15,21 +15,21 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError
 from supcore.networks.base import StereoNetwork
-from supcore.networks.custom._load_order import AuthorsOrder
-from supcore.networks.custom._shared_module import SharedModule, sources_of_classes
-from supcore.networks.custom._wrappers import forward_parameters, unwrapped
 from supcore.networks.custom.declared_options import MODULE_OPTIONS, ModuleOptions, forward_arguments
-from supcore.networks.custom.environment import _AWAITS_WEIGHTS, Surroundings, building_device, building_on, place_of
+from supcore.networks.custom.environment import AWAITS_WEIGHTS, Surroundings, building_device, building_on, place_of
+from supcore.networks.custom.load_before_eval import AuthorsOrder
 from supcore.networks.custom.module_network import ModuleNetwork
 from supcore.networks.custom.module_probe import check_declarations
 from supcore.networks.custom.repositories import Repository
+from supcore.networks.custom.shared_module import SharedModule, sources_of_classes
+from supcore.networks.custom.wrappers import forward_parameters, unwrapped
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
-from supcore.utils._numbers import to_builtin
-from supcore.utils._process.torch_settings import restoring_torch_settings
 from supcore.utils.imports.code_hash import files_of_layers, own_code_hash
 from supcore.utils.imports.opened_files import noting_opened_files, opened_files
 from supcore.utils.imports.source_files import located, own_sources
-from supcore.utils.validation.options import _as_annotated, check_options
+from supcore.utils.plain_numbers import to_builtin
+from supcore.utils.process.torch_settings import restoring_torch_settings
+from supcore.utils.validation.options import as_annotated, check_options
 
 _OR = "and no other module class or function; specify one"
 # These operators are implemented with torch.compile. If that is switched off, their gradients are missing or wrong.
@@ -43,7 +43,7 @@ Result = TypeVar("Result")
 def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
     """Build a user's network on the current build device, in evaluation mode unless weights will be loaded next."""
     repository = Repository.of(name)
-    awaits_weights = _AWAITS_WEIGHTS.get()
+    awaits_weights = AWAITS_WEIGHTS.get()
 
     def build(builder: Any) -> StereoNetwork:
         # Entering `building_on` again resets `awaits_weights` for any networks that the builder creates.
@@ -208,7 +208,7 @@ def _around_module(
     types = {key: parameter.annotation for key, parameter in signature.parameters.items()}
     for_builder = {key: value for key, value in arguments.items() if takes_all or key in types}
     if not takes_all:
-        for_builder = _as_annotated(types, for_builder)
+        for_builder = as_annotated(types, for_builder)
         check_options(f"network {name}", types, for_builder)
         arguments |= for_builder
     try:

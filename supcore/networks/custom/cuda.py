@@ -24,7 +24,7 @@ import torch
 from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
-from supcore.networks.custom._device_copies import as_with_gpu
+from supcore.networks.custom.device_copies import as_with_gpu
 from supcore.utils.imports.source_files import is_installed
 
 _DEVICE: ContextVar[torch.device | None] = ContextVar("device of a user's code", default=None)

@@ -73,7 +73,7 @@ def forward_arguments(name: str) -> list[str]:
     return sorted(names)
 
 
-def _forward_takes_all(name: str) -> bool:
+def forward_takes_all(name: str) -> bool:
     """Return whether any ``forward`` method in a user's source files has ``**kwargs``."""
     return any(arguments.kwarg for arguments in _forward_signatures(name))
 

@@ -14,18 +14,18 @@ from pathlib import Path
 import torch
 
 from supcore.errors import SupError, lack_of_memory, sanitized
-from supcore.networks.custom._device_copies import note_on_gpu
-from supcore.networks.custom._eager import running_eagerly
 from supcore.networks.custom.cuda import redirected
+from supcore.networks.custom.device_copies import note_on_gpu
+from supcore.networks.custom.eager import running_eagerly
 from supcore.networks.custom.repositories import Repository
-from supcore.utils._process.default_device import callers_default, default_device
-from supcore.utils._process.torch_settings import restoring_torch_settings
 from supcore.utils.imports.opened_files import noting_opened_files
+from supcore.utils.process.default_device import callers_default, default_device
+from supcore.utils.process.torch_settings import restoring_torch_settings
 
 logger = logging.getLogger(__name__)
 
 _LIBRARIES = (Path(torch.__file__).parent, *(Path(__file__).parents[2] / part for part in ("networks", "ops")))
-_AWAITS_WEIGHTS = ContextVar("whether weights will be loaded", default=False)
+AWAITS_WEIGHTS = ContextVar("whether weights will be loaded", default=False)
 _BUILDING_DEVICE: ContextVar[torch.device | None] = ContextVar("device to build on", default=None)
 
 
@@ -35,13 +35,13 @@ def building_on(device: str | torch.device, *, awaits_weights: bool = False) -> 
 
     If ``awaits_weights`` is set, the caller must then call ``load_weights``, which makes the first ``eval()`` call.
     """
-    awaiting = _AWAITS_WEIGHTS.set(awaits_weights)
+    awaiting = AWAITS_WEIGHTS.set(awaits_weights)
     token = _BUILDING_DEVICE.set(torch.device(device))
     try:
         yield
     finally:
         _BUILDING_DEVICE.reset(token)
-        _AWAITS_WEIGHTS.reset(awaiting)
+        AWAITS_WEIGHTS.reset(awaiting)
 
 
 def building_device() -> torch.device:

@@ -10,7 +10,6 @@ import torch
 from torch import Tensor, nn
 
 from supcore.errors import SupError
-from supcore.networks._spec.metadata import WeightsOrigin, origin_of, record_origin
 from supcore.networks.autodetect.conventions import InputConvention, OutputConvention, maps_in
 from supcore.networks.autodetect.findings import findings
 from supcore.networks.autodetect.probing import is_relative, known_pairs, probe
@@ -23,6 +22,7 @@ from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import OnnxNetworkOptions
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import is_same_network
+from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
 from supcore.utils.runtime.device import is_exporting
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks

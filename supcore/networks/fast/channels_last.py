@@ -21,7 +21,7 @@ def memory_format(tensor: Tensor, dimensions: int | None = None) -> torch.memory
     return CHANNELS_LAST[dimensions or tensor.dim()]
 
 
-def _planes_format(layer: nn.Conv3d) -> torch.memory_format:
+def planes_format(layer: nn.Conv3d) -> torch.memory_format:
     """Return the memory format for N×C×H×W slices of a 3-D convolution's output."""
     return torch.channels_last if getattr(layer, "is_accelerated", False) else memory_format(layer.weight, 4)
 

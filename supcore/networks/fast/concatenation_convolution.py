@@ -20,7 +20,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks.fast.alterations import is_altered
-from supcore.networks.fast.channels_last import _planes_format, memory_format
+from supcore.networks.fast.channels_last import memory_format, planes_format
 from supcore.networks.layers.cost_volume import concatenation_volume, shifted
 from supcore.utils.runtime.device import is_exporting
 
@@ -71,7 +71,7 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
 
 def _in_order_of(layer: nn.Conv3d, kernels: Tensor) -> Tensor:
     """Convert 2-D convolution weights to the layer's memory format, so that their outputs have that format too."""
-    return kernels.contiguous(memory_format=_planes_format(layer))
+    return kernels.contiguous(memory_format=planes_format(layer))
 
 
 def _convolve_faces(left: Tensor, right: Tensor, disparities: int, layer: nn.Conv3d) -> tuple[Tensor, Tensor, Tensor]:

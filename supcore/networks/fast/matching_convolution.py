@@ -5,7 +5,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.networks.fast.alterations import is_altered
-from supcore.networks.fast.channels_last import _planes_format
+from supcore.networks.fast.channels_last import planes_format
 from supcore.networks.fast.convolution_3d import Convolution3d
 
 
@@ -43,12 +43,12 @@ def convolve_matching_volume(
     # Convolve the left features and context for the first sample, the inner samples, and the last sample.
     taps = torch.cat((of_left, of_context), dim=1)
     kernels = torch.cat((taps[:, :, 1:].sum(2), taps.sum(2), taps[:, :, :2].sum(2)))
-    kernels = kernels.contiguous(memory_format=_planes_format(layer))
+    kernels = kernels.contiguous(memory_format=planes_format(layer))
     planes = F.conv2d(torch.cat((left, *context), dim=1), kernels, padding=1).unflatten(1, (3, -1))
     first, inner, last = planes.unsqueeze(3).unbind(1)
     # Build the volume in the memory format of the convolution outputs that are added to it below.
     planes_in_order = (first, *[inner] * (samples.shape[1] - 2), last)
-    if _planes_format(layer) == torch.contiguous_format:
+    if planes_format(layer) == torch.contiguous_format:
         volume = torch.cat(planes_in_order, dim=2)
     else:
         volume = torch.cat([plane.movedim(1, 4) for plane in planes_in_order], dim=1).movedim(4, 1)

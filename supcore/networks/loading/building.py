@@ -6,8 +6,6 @@ from dataclasses import fields
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.networks._spec.bare_modules import check_name
-from supcore.networks._spec.metadata import record_chosen_options
 from supcore.networks.registry import (
     NetworkEntry,
     check_onnx_packages,
@@ -19,7 +17,9 @@ from supcore.networks.registry import (
     network_of_classes,
     own_options,
 )
-from supcore.utils._numbers import to_builtin
+from supcore.networks.spec.bare_modules import check_name
+from supcore.networks.spec.origin_and_options import record_chosen_options
+from supcore.utils.plain_numbers import to_builtin
 from supcore.utils.validation.options import check_options
 
 
@@ -80,7 +80,7 @@ def check_network_options(name: str, options: Mapping[str, Any]) -> None:
 
     For a user's network, only the option names are checked, and only if they can be read from its source code.
     """
-    from supcore.networks.custom.declared_options import _forward_takes_all, declared_options, forward_arguments
+    from supcore.networks.custom.declared_options import declared_options, forward_arguments, forward_takes_all
 
     entry = find_network(name)
     if entry.module.startswith("supcore."):
@@ -88,7 +88,7 @@ def check_network_options(name: str, options: Mapping[str, Any]) -> None:
         return
     names = declared_options(name)
     if names is not None and "arguments" in names and not options.keys() <= set(names):
-        names += options if _forward_takes_all(name) else forward_arguments(name)
+        names += options if forward_takes_all(name) else forward_arguments(name)
     if names is not None:
         check_options(f"network {name}", dict.fromkeys(names), options)
 

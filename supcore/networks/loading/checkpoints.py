@@ -14,21 +14,21 @@ import numpy as np
 from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.metadata import WeightsOrigin, origin_of, record_origin
-from supcore.networks._spec.missing_options import warn_of_lacking_options
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.custom.module_network import ModuleNetwork
 from supcore.networks.layers.deformed import deform_as_stored
-from supcore.networks.loading._dtypes import BATCH_COUNTER, cast, check_finite, check_types
-from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_state, memory_of
-from supcore.networks.loading._learned_ranges import note_learned_range
-from supcore.networks.loading._load_hooks import has_load_hooks, hook_attempts, with_metadata
-from supcore.networks.loading._non_tensor_entries import header_for
-from supcore.networks.loading._verification import Attempt, Initial, Outcome, holds, load_first
-from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
-from supcore.networks.loading.weight_differences import BASE
+from supcore.networks.loading.dtypes import BATCH_COUNTER, cast, check_finite, check_types
+from supcore.networks.loading.entries import Unreadable, has_shape, is_extra_state, memory_of
+from supcore.networks.loading.finetuning_deltas import BASE
+from supcore.networks.loading.learned_ranges import note_learned_range
+from supcore.networks.loading.load_hooks import has_load_hooks, hook_attempts, with_metadata
+from supcore.networks.loading.non_tensor_entries import header_for
+from supcore.networks.loading.state_dicts import SavedState, read_saved_state, without_data_parallel
+from supcore.networks.loading.verification import Attempt, Initial, Outcome, holds, load_first
 from supcore.networks.registry import is_own
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.missing_options import warn_of_lacking_options
+from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
 from supcore.networks.third_party import ThirdPartyState
 from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.utils.runtime.fingerprint import fingerprint_of
@@ -134,12 +134,12 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         >>> load_weights(build_network("psmnet", **options), "small.safetensors")
         []
     """
-    ignored = _load_as_built(network, path, key, prefix)
+    ignored = load_as_built(network, path, key, prefix)
     warn_of_lacking_options(network, Path(path))
     return ignored
 
 
-def _load_as_built(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
+def load_as_built(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
     """Like :func:`load_weights`, but leave it to the caller to apply or report the options that the file needs."""
     order = getattr(network, "_foreign", ThirdPartyState()).order
     with nullcontext() if order is None else order.as_built(network):
@@ -150,7 +150,7 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     expected = network.state_dict()
 
     # Read the weights, and map their names to the network's names.
-    saved = _read_saved_state(path, key, expected)
+    saved = read_saved_state(path, key, expected)
     header = read_tensors(path, only_header=True)[1] if is_safetensors(path) else {}
     if BASE in header:
         content = "packed weights" if "copied" in header else "only a difference from pretrained weights"
@@ -189,9 +189,7 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     return ignored
 
 
-def _attempts(
-    network: nn.Module, by_name: Callable[..., Attempt], saved: _SavedState, prefix: str
-) -> Iterator[Attempt]:
+def _attempts(network: nn.Module, by_name: Callable[..., Attempt], saved: SavedState, prefix: str) -> Iterator[Attempt]:
     """Yield the ways to load a file, beginning with the module's own. Each is used only if all earlier ones fail."""
     if not has_load_hooks(network):
         yield by_name()
@@ -228,7 +226,7 @@ def _is_complete(network: nn.Module, weights: Mapping[str, Any], is_final: bool,
 def _attempt_by_name(
     path: str | Path,
     network: nn.Module,
-    saved: _SavedState,
+    saved: SavedState,
     stored: Mapping[str, Any],
     weights: Mapping[str, Any],
     ignored: Sequence[str],
@@ -287,7 +285,7 @@ def _attempt_by_name(
     return Attempt(load, loaded, absent=left_as_built, unused=further)
 
 
-def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
+def _metadata_for(expected: Mapping[str, Any], saved: SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
     """Return the saved module versions under the network's names. Load hooks use them to convert older entries."""
     metadata = dict(getattr(expected, "_metadata", {}))
     if saved.is_current:
@@ -325,7 +323,7 @@ def _with_todays_names(path: str | Path, network: nn.Module, weights: dict[str, 
     needed = {name for name in expected if not _is_dispensable(name)}
     has_such_module = any("module" in name.split(".") for name in needed)
     if not (has_such_module and needed <= _with_prefix(path, weights, expected, prefix).keys()):
-        weights = _without_data_parallel(path, weights)
+        weights = without_data_parallel(path, weights)
 
     if isinstance(network, StereoNetwork):
         tensors = {name: value for name, value in weights.items() if isinstance(value, Tensor)}

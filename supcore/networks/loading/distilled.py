@@ -16,8 +16,8 @@ from torch import Tensor
 from supcore.data.download import obtain_checkpoint
 from supcore.data.download.registry import WeightsEntry
 from supcore.errors import SupError
+from supcore.networks.loading.finetuning_deltas import BASE
 from supcore.networks.loading.state_dicts import read_state_dict
-from supcore.networks.loading.weight_differences import BASE
 from supcore.utils.files import atomic_path
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.files.tensors import read_tensors, write_tensors

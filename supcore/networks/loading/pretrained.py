@@ -7,14 +7,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from supcore.errors import SupError
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.bare_modules import check_name
-from supcore.networks._spec.resolution import resolve
-from supcore.networks._spec.weights import DEMO, REGISTRY, LazyRegistry, WeightsKind, demo_networks, named_weights
 from supcore.networks.registry import NETWORKS, find_network
-from supcore.utils._numbers import to_builtin
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.bare_modules import check_name
+from supcore.networks.spec.resolution import resolve
+from supcore.networks.spec.weights import DEMO, REGISTRY, LazyRegistry, WeightsKind, demo_networks, named_weights
 from supcore.utils.files import is_sha256, read_json, sha256
 from supcore.utils.files.package_files import shipped_file
+from supcore.utils.plain_numbers import to_builtin
 
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork  # imports PyTorch, which listing the weights does not need
@@ -57,7 +57,7 @@ def load_pretrained(
         >>> network.options.max_disparity
         32
     """
-    from supcore.networks._spec.loader import load  # imported late, because it imports PyTorch
+    from supcore.networks.spec.loader import load  # imported late, because it imports PyTorch
 
     check_name(name)
     find_network(name)  # reject an unknown name before anything is downloaded

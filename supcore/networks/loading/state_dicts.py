@@ -10,9 +10,8 @@ from typing import Any
 from torch import Tensor
 
 from supcore.errors import SupError, sanitized
-from supcore.networks._spec.advice import advice
-from supcore.networks.loading._checkpoint_search import USUAL_KEYS, Candidate, find_candidates, key_as_text
-from supcore.networks.loading._entries import (
+from supcore.networks.loading.checkpoint_search import USUAL_KEYS, Candidate, find_candidates, key_as_text
+from supcore.networks.loading.entries import (
     Unreadable,
     checked_entries,
     checked_metadata,
@@ -21,9 +20,10 @@ from supcore.networks.loading._entries import (
     is_placeholder,
     is_tensor,
 )
-from supcore.networks.loading._non_tensor_entries import entries_in
+from supcore.networks.loading.non_tensor_entries import entries_in
+from supcore.networks.spec.advice import advice
 from supcore.utils.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
-from supcore.utils.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
+from supcore.utils.files.tensors import is_safetensors, read_unchecked_tensors, read_unchecked_torch
 from supcore.utils.runtime.resume import is_checkpoint, read_checkpoint
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -31,7 +31,7 @@ _MOST_LISTED = 8  # maximum number of entry names that a message lists
 
 
 @dataclass(frozen=True)
-class _SavedState:
+class SavedState:
     """The state dict in a file, with the names that the file uses.
 
     Attributes:
@@ -63,15 +63,15 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
         SupError: the file contains no state dict or several, or one of its weights cannot be read.
     """
     tensors = {}
-    for name, value in _read_saved_state(path, key, {}).weights.items():
+    for name, value in read_saved_state(path, key, {}).weights.items():
         if isinstance(value, Tensor):
             tensors[name] = value
         elif not is_extra_state(name):
             raise value.error(path, name)
-    return _without_data_parallel(path, tensors)
+    return without_data_parallel(path, tensors)
 
 
-def _without_data_parallel(path: str | Path, weights: Mapping[str, Any]) -> dict[str, Any]:
+def without_data_parallel(path: str | Path, weights: Mapping[str, Any]) -> dict[str, Any]:
     """Strip DataParallel's prefix ``module.`` from the names of the weights."""
     state = {}
     for name, value in weights.items():
@@ -84,11 +84,11 @@ def _without_data_parallel(path: str | Path, weights: Mapping[str, Any]) -> dict
     return state
 
 
-def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, Any]) -> _SavedState:
+def read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, Any]) -> SavedState:
     """Read a file as :func:`read_state_dict` does. The shapes in ``expected`` help to select among its state dicts."""
     header: dict[str, Any] = {}
     if Path(path).suffix == ".safetensors" or is_safetensors(path):
-        tensors, header = _read_unchecked_tensors(path)  # a network without weights has no tensors
+        tensors, header = read_unchecked_tensors(path)  # a network without weights has no tensors
         whole = Candidate((), tensors | entries_in(path, header))
         chosen = _part(whole, key or "") or whole
     elif is_tensorrt_weights(path):
@@ -96,7 +96,7 @@ def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, 
     elif is_checkpoint(path):
         chosen = _choose(path, read_checkpoint(Path(path)), key or "network", expected)
     else:
-        chosen = _choose(path, _read_unchecked_torch(path, placeholders=True), key, expected)
+        chosen = _choose(path, read_unchecked_torch(path, placeholders=True), key, expected)
 
     weights = {}
     others = {}
@@ -107,7 +107,7 @@ def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, 
         elif not isinstance(value, Unreadable):
             others[name] = value
     is_current = chosen.is_module or "architecture" in header
-    return _SavedState(weights, others, checked_metadata(chosen.metadata), is_current)
+    return SavedState(weights, others, checked_metadata(chosen.metadata), is_current)
 
 
 # ---- selecting one of the state dicts in a file ----------------------------------------------------------------------
@@ -175,22 +175,22 @@ def _under_key(candidates: Sequence[Candidate], key: str) -> list[Candidate]:
 def _part(candidate: Candidate, key: str) -> Candidate | None:
     """Return the entries whose names start with ``key`` and a dot, with this prefix removed; None if there are none."""
     prefix = f"{key.removesuffix('.')}."
-    entries = _below(prefix, candidate.entries)
+    entries = below(prefix, candidate.entries)
     if not entries:
         return None
-    return replace(candidate, entries=entries, metadata=_metadata_below(prefix, checked_metadata(candidate.metadata)))
+    return replace(candidate, entries=entries, metadata=metadata_below(prefix, checked_metadata(candidate.metadata)))
 
 
-def _below(prefix: str, entries: Mapping[str, Any]) -> dict[str, Any]:
+def below(prefix: str, entries: Mapping[str, Any]) -> dict[str, Any]:
     """Return the entries whose names start with ``prefix``, with the prefix removed."""
     return {name.removeprefix(prefix): value for name, value in entries.items() if name.startswith(prefix)}
 
 
-def _metadata_below(prefix: str, metadata: Mapping[str, Any] | None) -> dict[str, Any] | None:
+def metadata_below(prefix: str, metadata: Mapping[str, Any] | None) -> dict[str, Any] | None:
     """Return the state dict metadata of the module at ``prefix`` and of its submodules."""
     if metadata is None:
         return None
-    return _below(prefix, metadata) | {"": metadata.get(prefix.removesuffix("."), {})}
+    return below(prefix, metadata) | {"": metadata.get(prefix.removesuffix("."), {})}
 
 
 class _Sizes:

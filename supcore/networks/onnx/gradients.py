@@ -16,11 +16,11 @@ from onnx2pytorch import ConvertModel
 from torch import Tensor
 
 from supcore.errors import NoGradientError, sanitized
-from supcore.networks.onnx._operators import replace_misread_operators, wrong_operator
-from supcore.networks.onnx._rewriting import rewrite
 from supcore.networks.onnx.load_check import new_session
 from supcore.networks.onnx.onnx_content import read_with_data
 from supcore.networks.onnx.onnx_file import OnnxFile
+from supcore.networks.onnx.operators import replace_misread_operators, wrong_operator
+from supcore.networks.onnx.rewriting import rewrite
 from supcore.networks.onnx.tracing import recorded
 
 

@@ -213,16 +213,17 @@ class _Convolve(torch.autograd.Function):
         if activation == ELU and torch.is_grad_enabled():  # a second derivative also depends on the output
             grad = torch.ops.aten.elu_backward(grad, 1.0, 1.0, 1.0, True, saved)
         elif activation is not None:
-            grad = _BeforeActivation.apply(grad, saved, activation, convolution.instructions)
+            grad = BeforeActivation.apply(grad, saved, activation, convolution.instructions)
         grad_input = convolution.adjoint(grad, input_size) if ctx.needs_input_grad[0] else None
         return grad_input, grad if ctx.needs_input_grad[1] else None, None, None, None
 
 
-class _BeforeActivation(torch.autograd.Function):
+class BeforeActivation(torch.autograd.Function):
     """Multiplies a gradient by the derivative of an activation. This operation is self-adjoint."""
 
     @staticmethod
     def forward(ctx: Any, grad: Tensor, saved: Tensor, activation: Activation, instructions: str) -> Tensor:
+        """Multiply the gradient by the activation's derivative."""
         ctx.settings = (saved, activation, instructions)
         order = CHANNELS_LAST[grad.dim()]
         grad = grad.contiguous(memory_format=order)
@@ -237,4 +238,5 @@ class _BeforeActivation(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
-        return _BeforeActivation.apply(grad, *ctx.settings), None, None, None
+        """Apply the same map, which is linear and diagonal in the gradient."""
+        return BeforeActivation.apply(grad, *ctx.settings), None, None, None

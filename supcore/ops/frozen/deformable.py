@@ -12,7 +12,7 @@ from supcore.ops.allocation import empty_channels_last
 from supcore.ops.convolution_kernels import ACTIVATIONS, LANES, Method, Shape, kernels
 from supcore.ops.deform_conv import VARIABLE
 from supcore.ops.deform_conv_fallback import composed_deform_conv2d
-from supcore.ops.frozen.convolution import ELU, Activation, FrozenConvolution, _BeforeActivation, check_readable
+from supcore.ops.frozen.convolution import ELU, Activation, BeforeActivation, FrozenConvolution, check_readable
 from supcore.ops.frozen.packed_weights import filled_up, pack
 from supcore.ops.second_derivatives import plain_gradients
 from supcore.utils.runtime.provenance import USED_BACKENDS
@@ -111,7 +111,7 @@ class _Convolve(torch.autograd.Function):
         if output is not None and torch.is_grad_enabled():  # a second derivative also depends on the output
             grad = torch.ops.aten.elu_backward(grad, 1.0, 1.0, 1.0, True, output)
         elif output is not None:
-            grad = _BeforeActivation.apply(grad, output, ELU, plain.instructions)
+            grad = BeforeActivation.apply(grad, output, ELU, plain.instructions)
         others = (grad if ctx.needs_input_grad[2] else None, None, None, None, None)
         if torch.is_grad_enabled():
             return *plain_gradients(partial(_composed, plain, gain), grad, input, maps), *others

@@ -102,10 +102,10 @@ def to_html(rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alo
         about: facts about the run, such as mode and commit.
         stands_alone: whether the page is saved outside a run's results folder, and therefore links to no other page.
     """
-    return _leaderboard_page(rows, about, stands_alone=stands_alone)
+    return leaderboard_page(rows, about, stands_alone=stands_alone)
 
 
-def _leaderboard_page(
+def leaderboard_page(
     rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alone: bool = False, caveat: str = ""
 ) -> str:
     """Like :func:`to_html`, with a warning about the weights, ``caveat``, at the top of the page."""
@@ -219,7 +219,7 @@ def closing_lines(results: str | Path) -> list[str]:
     return lines
 
 
-def _landing_page(
+def landing_page(
     rows: Sequence[BenchmarkResult],
     comparison: pd.DataFrame,
     claims: pd.DataFrame,

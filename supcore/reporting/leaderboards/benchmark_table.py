@@ -10,10 +10,10 @@ import pandas as pd
 from supcore.benchmark.network_names import distinct_name, matcher_name, retraining
 from supcore.evaluation.display_names import network_label
 from supcore.evaluation.miniatures import stored_miniature
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 from supcore.reporting.leaderboards.full_resolution import (
-    _KEYS,
-    _have_whole_scenes,
+    KEYS,
+    have_whole_scenes,
 )
 from supcore.reporting.leaderboards.row import (
     HEADINGS,
@@ -101,8 +101,8 @@ def _table(named_rows: Sequence[tuple[str, BenchmarkResult]], results: Sequence[
             lines[-1]["pool"] = pool_cell(row)
         if any("trainings" in other for other in rows):
             lines[-1] |= training_cells(row)
-        if _have_whole_scenes(rows):
-            lines[-1] |= error_cells(row, _KEYS)
+        if have_whole_scenes(rows):
+            lines[-1] |= error_cells(row, KEYS)
     if results and results[0].get("constant") is not None:
         constant = f"{results[0]['constant']:.1f}"
         lines.append({"network": "constant map", "worst": constant, "clean": constant})

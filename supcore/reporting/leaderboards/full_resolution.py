@@ -5,13 +5,13 @@ from collections.abc import Sequence
 from supcore.benchmark.network_names import matcher_name
 from supcore.benchmark.result import BenchmarkResult
 
-_KEYS = ("whole_clean", "whole_attacked")
+KEYS = ("whole_clean", "whole_attacked")
 _MOST_COST = 5.0  # largest acceptable increase of the clean D1, in percentage points
 
 
 def whole_scene_notes(rows: Sequence[BenchmarkResult]) -> list[str]:
     """Return a note that explains the columns "whole clean" and "whole attacked", if any row has these errors."""
-    if not _have_whole_scenes(rows):
+    if not have_whole_scenes(rows):
         return []
     return [
         "'Whole clean' is the clean error on the whole scenes at their original size, including occluded pixels. "
@@ -35,7 +35,8 @@ def cost_caveat(row: BenchmarkResult, rows: Sequence[BenchmarkResult]) -> str:
     return ""
 
 
-def _have_whole_scenes(rows: Sequence[BenchmarkResult]) -> bool:
+def have_whole_scenes(rows: Sequence[BenchmarkResult]) -> bool:
+    """Return whether any row has errors at the scenes' original resolution."""
     return any("whole_clean" in row for row in rows)
 
 
@@ -44,8 +45,9 @@ def _is_original(other: BenchmarkResult, row: BenchmarkResult) -> bool:
     if "original_hash" in row:
         return row["original_hash"] == other.get("weights_hash")
     is_tuned = "recipe" in row or "made_by" in row
-    return is_tuned and matcher_name(other) == _name_without_weights(row)
+    return is_tuned and matcher_name(other) == name_without_weights(row)
 
 
-def _name_without_weights(row: BenchmarkResult) -> str:
+def name_without_weights(row: BenchmarkResult) -> str:
+    """Return the printed name of a row's network, without its weights."""
     return matcher_name(row | {"weights": None, "trainings": {}, "shipped": False})

@@ -14,9 +14,9 @@ from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
 from supcore.evaluation.display_names import print_as_recorded
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.reporting.leaderboards._sources import source_roles
 from supcore.reporting.leaderboards.ranking import BenchmarkResult, Conditions, leaderboard, rank, standing
 from supcore.reporting.leaderboards.row import checked, is_same_network
+from supcore.reporting.leaderboards.sources import source_roles
 from supcore.reporting.leaderboards.training_runs import merge_runs
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.selection import groups

@@ -13,7 +13,7 @@ from supcore.benchmark.network_names import distinct_name, matcher_name
 from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.display_names import display_name
 from supcore.reporting.leaderboards.full_resolution import (
-    _name_without_weights,
+    name_without_weights,
 )
 from supcore.reporting.leaderboards.row import curve_of, gray_levels, has_seen_the_data, standing
 from supcore.reporting.leaderboards.training_runs import training_range
@@ -143,7 +143,7 @@ def _with_originals(rows: Sequence[BenchmarkResult]) -> list[tuple[BenchmarkResu
     below: dict[str, list[BenchmarkResult]] = {}
     originals = []
     for row, name in zip(by_error, names, strict=True):
-        without_weights = _name_without_weights(row)
+        without_weights = name_without_weights(row)
         if name != without_weights and names.count(without_weights) == 1:
             below.setdefault(without_weights, []).append(row)
         else:

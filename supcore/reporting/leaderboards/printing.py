@@ -10,9 +10,9 @@ from supcore.evaluation.display_names import display_name, miniature_note, minia
 from supcore.evaluation.metric_registry import METRICS, metric_label
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.reporting.leaderboards.full_resolution import (
-    _KEYS,
-    _have_whole_scenes,
+    KEYS,
     cost_caveat,
+    have_whole_scenes,
     whole_scene_notes,
 )
 from supcore.reporting.leaderboards.ranking import ERRORS, BenchmarkResult, boards, standing
@@ -106,10 +106,10 @@ def ranking_matrices(
     Returns:
         One table for each dataset and epsilon, in the order of the rows.
     """
-    return _ranking_matrices(rows, metric, failed, objective="D1", second_datasets=())
+    return annotated_ranking_matrices(rows, metric, failed, objective="D1", second_datasets=())
 
 
-def _ranking_matrices(
+def annotated_ranking_matrices(
     rows: Sequence[BenchmarkResult],
     metric: str,
     failed: Collection[tuple[str, float, str]],
@@ -295,9 +295,9 @@ def _with_whole_scenes(
     table: pd.DataFrame, board: Sequence[BenchmarkResult], rows: Sequence[BenchmarkResult], missing: str = "–"
 ) -> pd.DataFrame:
     """Add columns for the errors on scenes at their original size, if any of ``rows`` provides these errors."""
-    if not _have_whole_scenes(rows):
+    if not have_whole_scenes(rows):
         return table
-    return table.join(pd.DataFrame([error_cells(row, _KEYS) for row in board]).replace("–", missing))
+    return table.join(pd.DataFrame([error_cells(row, KEYS) for row in board]).replace("–", missing))
 
 
 def merging_notes(rows: Sequence[BenchmarkResult]) -> list[str]:
@@ -439,7 +439,7 @@ def to_table(rows: Sequence[BenchmarkResult]) -> pd.DataFrame:
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
     # Keep column positions stable: `command` precedes the newer columns only on the public leaderboard.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
-    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *_KEYS, "scene_stripes"]
+    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *KEYS, "scene_stripes"]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]

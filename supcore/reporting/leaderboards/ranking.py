@@ -10,8 +10,8 @@ from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.intervals import without_few_images
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.reporting.leaderboards._sources import source_roles
 from supcore.reporting.leaderboards.row import HEADINGS, standing
+from supcore.reporting.leaderboards.sources import source_roles
 from supcore.reporting.tabular.selection import average_seeds, by_best_reference, groups, is_attack
 
 # The networks that the SUPs of each source were optimized on.

@@ -11,7 +11,7 @@ from supcore.benchmark.result import BenchmarkResult, Point, is_far_ahead
 from supcore.benchmark.version import retired_protocol
 from supcore.errors import sanitized
 from supcore.evaluation.intervals import FEWEST_IMAGES
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 from supcore.reporting.leaderboards.full_resolution import (
     cost_caveat,
 )

@@ -11,10 +11,10 @@ from supcore.evaluation.columns import CLEAN, NOISE, OWN
 from supcore.evaluation.display_names import size_key
 from supcore.evaluation.intervals import FEWEST_IMAGES, student_margin
 from supcore.evaluation.miniatures import find_miniature
-from supcore.reporting.reproduction._students import drift
 from supcore.reporting.reproduction.contrasts import unequal_arms
 from supcore.reporting.reproduction.image_errors import CORRUPTION, UNCORRUPTED, WORST, as_matrix, percent_changes
 from supcore.reporting.reproduction.published import KEY, PublishedResults, published_rows
+from supcore.reporting.reproduction.students import drift
 from supcore.reporting.statistics.resampling import FEWEST_TRAININGS
 from supcore.reporting.tabular.selection import by_best_reference, choose_size
 

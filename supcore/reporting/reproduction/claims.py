@@ -12,7 +12,7 @@ from supcore.evaluation.columns import CLEAN, OWN
 from supcore.evaluation.display_names import display_name, size_key
 from supcore.evaluation.intervals import FEWEST_IMAGES, ratio_interval
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.reporting.reproduction import _claim_scope, _students
+from supcore.reporting.reproduction import claim_scope, students
 from supcore.reporting.reproduction.claimed_errors import ERROR_KEY, PUBLISHED, errors_by_design, paper_errors
 from supcore.reporting.statistics.resampling import (
     FEWEST_TRAININGS,
@@ -222,8 +222,8 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
         if row["verdict"] not in ("not measured", "not tested"):
             remarks = [row["reason"], _left_out(claim, measured[claim], compared[claim]), *_shared(claim, compared)]
             if "target" not in claim.same:  # the claim averages over attacks or corruptions, not over networks
-                remarks += _claim_scope.missing_conditions(compared[claim], compared_errors(claim, paper))
-                remarks += _claim_scope.weak_own_sups(compared[claim], ours)
+                remarks += claim_scope.missing_conditions(compared[claim], compared_errors(claim, paper))
+                remarks += claim_scope.weak_own_sups(compared[claim], ours)
             row["reason"] = "; ".join(filter(None, remarks))
     return pd.DataFrame(list(rows.values()), columns=[*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS])
 
@@ -326,7 +326,7 @@ def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
 
     reasons = []
     for obstacle, pair in zip(obstacles, pairs.to_dict("records"), strict=True):
-        failures = _students.failed_conditions(pair) if pair["is_distilled"] else []
+        failures = students.failed_conditions(pair) if pair["is_distilled"] else []
         reasons.append("; ".join(filter(None, [obstacle, *failures])))
     return pd.Series(reasons, pairs.index, dtype=str)
 
@@ -373,9 +373,9 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
         "epsilons": ", ".join(map(epsilon_text, epsilons)),
         "published": published,
         "comparisons": len(pairs),
-        "evidence": _claim_scope.our_evidence(pairs),
+        "evidence": claim_scope.our_evidence(pairs),
         "published_lies": "",
-        "published_evidence": _claim_scope.published_evidence(paper_pairs),
+        "published_evidence": claim_scope.published_evidence(paper_pairs),
     }
     if pairs.empty:
         reason = f"needs {claim.needs}; {_PAPER_RUN}" if _DESIGN in claim.less else f"needs {claim.needs}"
@@ -401,13 +401,13 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
         remark = "PSMNet's error does not clearly rise, so a share of its rise has no interval"
     elif verdict == "inconclusive" and comparisons:
         remark = f"limited by the number of {limiting_factor(comparisons, claim.measure)}"
-    remarks = [remark, *_claim_scope.limits_of_networks(pairs, each), *_claim_scope.limits_of_sups(pairs, comparisons)]
+    remarks = [remark, *claim_scope.limits_of_networks(pairs, each), *claim_scope.limits_of_sups(pairs, comparisons)]
     if claim.of_datasets:
-        remarks.append(_claim_scope.limit_of_datasets(pairs))
+        remarks.append(claim_scope.limit_of_datasets(pairs))
     if claim.of_design and not pairs["is_ours_less"].any():
         remarks.append("for the released weights only")
     if pairs["is_distilled"].any():
-        remarks.append(_claim_scope.limit_of_students(has_effect=ours.low > 0))
+        remarks.append(claim_scope.limit_of_students(has_effect=ours.low > 0))
     row["published_lies"] = _position(published, ours)
     return row | {"verdict": verdict, "reason": "; ".join(filter(None, remarks))}
 

@@ -12,7 +12,7 @@ from supcore.errors import SupError
 from supcore.evaluation.display_names import display_name, miniature_note, network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.evaluation.sup_names import epsilon_text, size_text
-from supcore.networks.loading.weight_differences import BASE
+from supcore.networks.loading.finetuning_deltas import BASE
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import sha256
 from supcore.utils.files.tensors import is_safetensors, read_tensors

@@ -10,8 +10,8 @@ from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING
 
-from supcore.reporting.tabular._escaping import latex_text
-from supcore.reporting.tabular._rows import Row, printed_rows
+from supcore.reporting.tabular.escaping import latex_text
+from supcore.reporting.tabular.rows import Row, printed_rows
 
 if TYPE_CHECKING:
     from supcore.reporting.tabular.printed_tables import Matrix

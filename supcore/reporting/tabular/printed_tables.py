@@ -15,8 +15,8 @@ import pandas as pd
 
 from supcore.evaluation.display_names import SORT_KEYS, attacked_by, display_name, miniature_of, ordered
 from supcore.evaluation.metric_registry import METRICS, metric_label
-from supcore.reporting.tabular._escaping import latex_text, markdown_text
-from supcore.reporting.tabular._rows import Row, printed_rows
+from supcore.reporting.tabular.escaping import latex_text, markdown_text
+from supcore.reporting.tabular.rows import Row, printed_rows
 from supcore.reporting.tabular.selection import is_attack
 
 # Rules for emphasizing cells. OWN marks white-box attacks with an asterisk, and the other rules use bold type.
@@ -269,7 +269,7 @@ def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
     return "\n\n".join(texts) + "\n"
 
 
-def _with_protocol(tables: str, protocol: str) -> str:
+def with_protocol(tables: str, protocol: str) -> str:
     """Append the protocol, a paragraph of plain text, to a :func:`document` in LaTeX or Markdown."""
     if not protocol or not tables.strip():
         return tables

@@ -11,11 +11,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
-from supcore.attack.options import _SCENE_BUDGETS, QUICK_PREDICTIONS
+from supcore.attack.options import QUICK_PREDICTIONS, SCENE_BUDGETS
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
-from supcore.networks._spec.resolution import default_options
 from supcore.networks.registry import NETWORKS
+from supcore.networks.spec.resolution import default_options
 from supcore.studies.protocol.frames import frames_in_words, share_frames, split_frames
 
 if TYPE_CHECKING:
@@ -165,8 +165,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     if source.made_by == "stripes":
         if source.stripes == "quick":
             return facts | {"method": f"a search among plain stripes with about {QUICK_PREDICTIONS} predictions"}
-        if source.stripes in _SCENE_BUDGETS:
-            search = f"a search with at most {_SCENE_BUDGETS[source.stripes]} predictions"
+        if source.stripes in SCENE_BUDGETS:
+            search = f"a search with at most {SCENE_BUDGETS[source.stripes]} predictions"
             return facts | {"method": search, "is_scene": True}
         return facts | {"method": f"a search with {source.stripes} predictions"}
 

@@ -13,7 +13,7 @@ from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
-from supcore.training.finetuning._base import Finetuning
+from supcore.training.finetuning.base import Finetuning
 from supcore.training.validation import clean_and_perturbed, validate
 from supcore.utils.runtime.seeding import numpy_generator
 

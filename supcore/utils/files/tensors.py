@@ -15,9 +15,9 @@ from torch import Tensor
 
 from supcore.errors import SupError, file_errors, sanitized
 from supcore.utils.files import atomic_path
-from supcore.utils.files._pickles import ForbiddenError
-from supcore.utils.files._saved_objects import UnusualTensorError
-from supcore.utils.files._torch_formats import read_archive, read_pickles
+from supcore.utils.files.pickles import ForbiddenError
+from supcore.utils.files.saved_objects import UnusualTensorError
+from supcore.utils.files.torch_formats import read_archive, read_pickles
 
 _DTYPES = {torch.float64, torch.float32, torch.float16, torch.bfloat16, torch.int64, torch.int32, torch.int16}
 _DTYPES |= {torch.int8, torch.uint8, torch.bool}
@@ -46,12 +46,12 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
 
 def read_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
     """Read the tensors of a safetensors file, unless ``only_header``, and the metadata from :func:`write_tensors`."""
-    tensors, header = _read_unchecked_tensors(path, only_header=only_header)
+    tensors, header = read_unchecked_tensors(path, only_header=only_header)
     check_tensors(existing(path), tensors)
     return tensors, header
 
 
-def _read_unchecked_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
+def read_unchecked_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
     """Like :func:`read_tensors`, but leave the validation of the tensors to the caller."""
     path = existing(path)
     try:
@@ -75,12 +75,12 @@ def read_torch(path: str | Path) -> Any:
     Raises:
         SupError: the file is missing or damaged, or contains objects that could run code or unsupported tensor types.
     """
-    content = _read_unchecked_torch(path, placeholders=False)
+    content = read_unchecked_torch(path, placeholders=False)
     check_tensors(existing(path), content)
     return content
 
 
-def _read_unchecked_torch(path: str | Path, *, placeholders: bool) -> Any:
+def read_unchecked_torch(path: str | Path, *, placeholders: bool) -> Any:
     """Like :func:`read_torch`, but leave the validation of the tensors to the caller.
 
     With ``placeholders``, unknown objects are replaced instead of refused. The network loader uses this option, because

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from supcore.errors import SupError, known_names
-from supcore.utils._process.torch_settings import restoring_torch_settings
 from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.process.torch_settings import restoring_torch_settings
 
 EXTRA = "supcore[workflow]"
 
@@ -136,19 +136,19 @@ def code_of(path: str) -> str:
     top, *below = module.split(".")
     if top == "supcore":  # changes to the library's own code are tracked in utils/runtime/stage_versions.py
         return module
-    root = _place_of(top)
-    source = _file(root.joinpath(*below))
+    root = place_of(top)
+    source = source_file_at(root.joinpath(*below))
     if source is None:
         raise ImportError(f"no module {module} on Python's path")
     # Search the source text for the name, because importing the module may take seconds.
     text = source.read_text(encoding="utf-8", errors="replace")
     if attribute and not re.search(rf"\b{re.escape(attribute)}\b|import \*|__getattr__", text):
         raise ImportError(f"{source} has no {attribute}")
-    content = b"".join(file.read_bytes() for file in sorted(_sources(module, root)))
+    content = b"".join(file.read_bytes() for file in sorted(module_sources(module, root)))
     return f"{module} {hashlib.sha256(content).hexdigest()[:16]}"
 
 
-def _place_of(package: str) -> Path:
+def place_of(package: str) -> Path:
     """Return the folder of a package, or the path of a single-file module without its suffix."""
     spec = find_spec(package)
     if spec is None:
@@ -158,7 +158,7 @@ def _place_of(package: str) -> Path:
     return Path(spec.origin or package).with_suffix("")
 
 
-def _file(place: Path) -> Path | None:
+def source_file_at(place: Path) -> Path | None:
     """Return the source file of the package or module at a path without suffix, or None if there is none."""
     for file in (place / "__init__.py", place.with_suffix(".py")):
         if file.is_file():
@@ -166,7 +166,7 @@ def _file(place: Path) -> Path | None:
     return None
 
 
-def _sources(module: str, root: Path) -> set[Path]:
+def module_sources(module: str, root: Path) -> set[Path]:
     """Return the source files of a module and of its transitive imports within its package, including C++ sources.
 
     Args:
@@ -181,17 +181,17 @@ def _sources(module: str, root: Path) -> set[Path]:
         top, *below = name.split(".")
         if top != package:
             continue
-        file = _file(root.joinpath(*below))
+        file = source_file_at(root.joinpath(*below))
         if file is None or file in files:
             continue
         files.add(file)
         files.update(file.parent.glob("csrc/*.c*"))
         is_package = file.name == "__init__.py"
-        pending += _imported(file, name if is_package else name.rpartition(".")[0])
+        pending += imported_names(file, name if is_package else name.rpartition(".")[0])
     return files
 
 
-def _imported(file: Path, package: str) -> Iterator[str]:
+def imported_names(file: Path, package: str) -> Iterator[str]:
     """Yield the dotted names that a file imports, which may refer to modules or to objects in modules."""
     for node in ast.walk(ast.parse(file.read_bytes(), str(file))):
         if isinstance(node, ast.Import):

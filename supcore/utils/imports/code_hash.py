@@ -7,7 +7,7 @@ from typing import cast
 
 from torch import nn
 
-from supcore.utils.imports import _imported, is_import_path
+from supcore.utils.imports import imported_names, is_import_path
 from supcore.utils.imports.source_files import digest, is_installed, own_sources
 
 
@@ -30,7 +30,7 @@ def own_code_hash(network: nn.Module) -> str | None:
         files.add(file)
         # Tolerate files with syntax errors, and invalid relative imports that are never executed.
         with suppress(ImportError, SyntaxError):
-            pending += _imported(file, sys.modules[name].__package__ or "")
+            pending += imported_names(file, sys.modules[name].__package__ or "")
     for part in network.modules():
         name = getattr(part, "architecture", "")
         if isinstance(name, str) and is_import_path(name) and name.rpartition(":")[2].isidentifier():

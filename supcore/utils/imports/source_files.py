@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from supcore.errors import SupError
-from supcore.utils.imports import _file, _imported, _place_of, _sources, code_of
+from supcore.utils.imports import code_of, imported_names, module_sources, place_of, source_file_at
 
 
 def located(name: str) -> tuple[Path | None, str]:
@@ -54,7 +54,7 @@ def source_of(name: str) -> Path | None:
     folder, module = located(name)
     top, *below = module.split(".")
     with suppress(ImportError, ValueError):  # a class in a notebook has no file
-        return _file((_place_of(top) if folder is None else folder / top).joinpath(*below))
+        return source_file_at((place_of(top) if folder is None else folder / top).joinpath(*below))
     return None
 
 
@@ -69,7 +69,7 @@ def own_sources(name: str) -> set[Path]:
         return set()
     root = source.absolute().parents[module.count(".") + (source.name == "__init__.py")]
     if is_installed(source):
-        return _sources(module, root / module.partition(".")[0])
+        return module_sources(module, root / module.partition(".")[0])
 
     folders = [root, Path.cwd()]
     files: set[Path] = set()
@@ -83,14 +83,14 @@ def own_sources(name: str) -> set[Path]:
         # Tolerate files with syntax errors, and invalid relative imports that are never executed.
         with suppress(ImportError, SyntaxError):
             folders = _named_folders(file) + folders
-            pending += _imported(file, imported if file.name == "__init__.py" else imported.rpartition(".")[0])
+            pending += imported_names(file, imported if file.name == "__init__.py" else imported.rpartition(".")[0])
     return files
 
 
 def _first_file(folders: Sequence[Path], module: str) -> Path | None:
     if module.partition(".")[0] in ("", "supcore"):
         return None
-    candidates = (_file(folder.joinpath(*module.split("."))) for folder in folders)
+    candidates = (source_file_at(folder.joinpath(*module.split("."))) for folder in folders)
     return next((file.resolve() for file in candidates if file is not None), None)
 
 
@@ -133,5 +133,5 @@ def planned_code(name: str) -> str:
     of_package = code_of(name)
     others = {file.resolve() for file in sources}
     if others:
-        others -= {file.resolve() for file in _sources(module, _place_of(module.partition(".")[0]))}
+        others -= {file.resolve() for file in module_sources(module, place_of(module.partition(".")[0]))}
     return f"{of_package} {digest(others)}" if others else of_package

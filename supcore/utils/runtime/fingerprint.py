@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping, Set
 from typing import Any
 
-from supcore.utils._cache.stale_reasons import changed_settings
+from supcore.utils.cache.stale_reasons import changed_settings
 
 _VERSION = re.compile(r"(\w+) (\d+)")
 

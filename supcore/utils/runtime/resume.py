@@ -24,8 +24,8 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError, file_errors
 from supcore.migrations.checkpoints import comparable_jobs
-from supcore.utils._cache.archive import MOST_REPLACED, Archive, discard, link_or_copy
-from supcore.utils._cache.hashing import digest_of
+from supcore.utils.cache.archive import MOST_REPLACED, Archive, discard, link_or_copy
+from supcore.utils.cache.hashing import digest_of
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tensors import first_line, read_torch, refuse_zip_bomb
 from supcore.utils.imports.code_hash import own_code_hash

@@ -6,7 +6,7 @@ from numbers import Integral, Real
 from typing import Any, Literal, Union, get_args, get_origin
 
 from supcore.errors import SupError, known_names
-from supcore.utils._numbers import to_builtin
+from supcore.utils.plain_numbers import to_builtin
 
 _WORDS = {bool: "true or false", int: "a whole number", float: "a number", str: "text", types.NoneType: "null"}
 
@@ -35,7 +35,7 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
         raise SupError(message)
 
 
-def _as_annotated(known: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+def as_annotated(known: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
     """Convert only those NumPy values to Python values that :func:`check_options` would otherwise reject."""
     converted = dict(options)
     for name, value in options.items():

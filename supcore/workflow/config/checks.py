@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any
 
-from supcore.attack.options import _SCENE_BUDGETS
+from supcore.attack.options import SCENE_BUDGETS
 from supcore.data.download.registry import HubSource
 from supcore.data.encodings import range_text
 from supcore.data.layouts import GENERATED_LAYOUTS, check_layout_options, find_layout
@@ -13,12 +13,12 @@ from supcore.data.pairing import is_readable_folder
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.sup_names import check_tile, tile_size
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.loading.building import check_network_options
 from supcore.networks.registry import NETWORKS
+from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.options import check_names
-from supcore.workflow._checks.selection_leakage import selection_conflicts
+from supcore.workflow.checks.selection_leakage import selection_conflicts
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
@@ -308,7 +308,7 @@ def _check_stripes(source: Source, own_keys: Mapping[str, Any], key: str) -> Non
             raise SupError(
                 f"config key {key}.{name}: applies only to gradient-based attacks, not to stripes; remove this key"
             )
-    if source.stripes in _SCENE_BUDGETS and (own_keys.get("sizes", ["full"]) != ["full"] or own_keys.get("crop_size")):
+    if source.stripes in SCENE_BUDGETS and (own_keys.get("sizes", ["full"]) != ["full"] or own_keys.get("crop_size")):
         name = "crop_size" if own_keys.get("crop_size") else "sizes"
         raise SupError(f"config key {key}.{name}: stripes that follow the scene cover whole images; remove this key")
     if source.released is not None:

@@ -8,9 +8,9 @@ from typing import Any
 from supcore.errors import SupError
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.imports import make_own_code_importable
-from supcore.workflow.config._overridden import overridden_settings
 from supcore.workflow.config.checks import check_plan
 from supcore.workflow.config.experiments import Experiment
+from supcore.workflow.config.overridden import overridden_settings
 from supcore.workflow.config.precedence import prefer_own_settings
 from supcore.workflow.config.schema import check_config_files, complete_config
 from supcore.workflow.planning.configured_files import find_places

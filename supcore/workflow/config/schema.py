@@ -13,16 +13,16 @@ from typing import Any, get_args
 
 from jsonschema import ValidationError, validators  # type: ignore[import-untyped]
 
-from supcore.corruptions._rig_faults import is_rig
+from supcore.corruptions.rig_faults import is_rig
 from supcore.errors import SupError, known_names
 from supcore.evaluation.sup_names import canonical_size
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 from supcore.studies import STUDIES, find_study
 from supcore.utils.files.yaml_files import blank_keys, check_size, read_yaml
 from supcore.utils.imports import is_import_path
 from supcore.utils.validation.schema_violations import SchemaValidator, first_violation
-from supcore.workflow.config._short_form import expand_networks
 from supcore.workflow.config.null_entries import Keys, Removed, remove_dependents, remove_networks_without_weights
+from supcore.workflow.config.short_form import expand_networks
 from supcore.workflow.config.typed_values import read_as_yaml
 from supcore.workflow.planning.recipes import refuse_removed_methods
 

@@ -1,4 +1,4 @@
-"""Connect Snakemake to the result cache in ``supcore.utils._cache``, so that results always match the configuration.
+"""Connect Snakemake to the result cache in ``supcore.utils.cache``, so that results always match the configuration.
 
 A job's *fingerprint* consists of its settings and the content hashes of its inputs. A result is *stale*, and is
 recomputed, if its recorded fingerprint differs from the current one.

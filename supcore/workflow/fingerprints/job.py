@@ -1,14 +1,14 @@
 """Give a rule's script access to the result cache.
 
 :class:`Making` represents the result that the running job is about to compute. It adapts the ``snakemake`` object of a
-script to :class:`supcore.utils._cache.job.Work`, which reuses a current result or records the fingerprint of a new one.
+script to :class:`supcore.utils.cache.job.Work`, which reuses a current result or records the fingerprint of a new one.
 """
 
 import logging
 from typing import Any
 
-from supcore.utils._cache.job import Work
-from supcore.workflow.fingerprints.kinds import _result_of, kind
+from supcore.utils.cache.job import Work
+from supcore.workflow.fingerprints.kinds import kind, result_of
 
 logger = logging.getLogger(__name__)
 
@@ -27,5 +27,5 @@ class Making(Work):
 
     def __init__(self, snakemake: Any) -> None:
         wildcards = dict(snakemake.wildcards.items())
-        result = _result_of(snakemake.rule, wildcards, snakemake.params, snakemake.input, snakemake.output)
+        result = result_of(snakemake.rule, wildcards, snakemake.params, snakemake.input, snakemake.output)
         super().__init__(result, str(snakemake.log[0]), kind)

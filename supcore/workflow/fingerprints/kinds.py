@@ -1,7 +1,7 @@
 """The result types, or *kinds*, that a rule can declare with a param such as ``result=kind("optimized SUP")``.
 
 A kind specifies how files are hashed, which inputs are excluded from the fingerprint, and how many replaced results are
-archived. It refers to inputs and outputs by their names in the rule. ``supcore/utils/_cache/kind.py`` documents the
+archived. It refers to inputs and outputs by their names in the rule. ``supcore/utils/cache/kind.py`` documents the
 arguments. If a rule declares no kind, the contents of all its inputs enter the fingerprint.
 """
 
@@ -9,14 +9,14 @@ from collections.abc import Mapping
 from typing import Any
 
 from supcore.errors import SupError, known_names
-from supcore.utils._cache.kind import Kind
-from supcore.utils._cache.record import Files
-from supcore.utils._cache.result import Result
-from supcore.workflow._kinds.base import StereoKind, read_predictions, read_weights
-from supcore.workflow._kinds.evaluations import ErrorsBySup
-from supcore.workflow._kinds.manifests import ListedPairs, WrittenPairs
-from supcore.workflow._kinds.pair_hashes import read_pairs
-from supcore.workflow._kinds.sups_and_weights import Sup, Weights
+from supcore.utils.cache.kind import Kind
+from supcore.utils.cache.record import Files
+from supcore.utils.cache.result import Result
+from supcore.workflow.kinds.base import StereoKind, read_predictions, read_weights
+from supcore.workflow.kinds.evaluations import ErrorsBySup
+from supcore.workflow.kinds.manifests import ListedPairs, WrittenPairs
+from supcore.workflow.kinds.pair_hashes import read_pairs
+from supcore.workflow.kinds.sups_and_weights import Sup, Weights
 
 
 def _readers(pairs: str = "", weights: str = "") -> dict[str, Any]:
@@ -84,7 +84,7 @@ def _kind_in(params: Any) -> Kind:
     return kind(declared[0] if declared else "")
 
 
-def _result_of(rule: str, wildcards: Mapping[str, str], params: Any, inputs: Any, outputs: Any) -> Result:
+def result_of(rule: str, wildcards: Mapping[str, str], params: Any, inputs: Any, outputs: Any) -> Result:
     """Build the :class:`Result` of a job from Snakemake's params, inputs and outputs."""
     return Result(_kind_in(params), rule, wildcards, dict(params.items()), _by_name(inputs), _by_name(outputs))
 

@@ -1,7 +1,7 @@
 """Make Snakemake run only the jobs whose results are stale, forced, or missing and needed.
 
 Snakemake builds the job graph. For each rule with the input ``stamp``, :class:`Planner` then replaces Snakemake's
-timestamp comparison with the fingerprint comparison of ``supcore.utils._cache``. The planner also provides the reasons
+timestamp comparison with the fingerprint comparison of ``supcore.utils.cache``. The planner also provides the reasons
 that a dry run prints, and has results archived and restored when their jobs start and fail.
 """
 
@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.utils._cache.graph import JobNode
-from supcore.utils._cache.restore import ResultArchive
-from supcore.utils._cache.result import Result
-from supcore.utils._cache.scheduler import Run
-from supcore.workflow._kinds.unverified_weights import unverified_warning
-from supcore.workflow.fingerprints.kinds import _result_of
+from supcore.utils.cache.graph import JobNode
+from supcore.utils.cache.restore import ResultArchive
+from supcore.utils.cache.result import Result
+from supcore.utils.cache.scheduler import Run
+from supcore.workflow.fingerprints.kinds import result_of
+from supcore.workflow.kinds.unverified_weights import unverified_warning
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
 
 _MOST_NAMED = 4  # the maximum number of differences that a warning lists per rule
@@ -66,7 +66,7 @@ class Planner:
         for job in jobs:
             node = self._node(job)
             if node is None or node.job.inputs != job.inputs:
-                new_nodes.append(run.add(job, _result_of(job.rule_name, job.wildcards, *job.named_lists())))
+                new_nodes.append(run.add(job, result_of(job.rule_name, job.wildcards, *job.named_lists())))
         if self._call.options.deletes_outputs:
             while new_nodes:
                 run.forget(new_nodes.pop(0))

@@ -15,7 +15,7 @@ import torch
 from supcore.data.dataset import StereoDataset, pairs_digest
 from supcore.data.file_hashes import known_contents
 from supcore.evaluation.predictions import Target, open_predictions, predict_clean
-from supcore.utils._cache.compute_once import keep
+from supcore.utils.cache.compute_once import keep
 from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.imports.opened_files import opened_files
 from supcore.workflow.jobs.networks import load_network

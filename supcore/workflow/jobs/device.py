@@ -7,12 +7,12 @@ from typing import Any
 import torch
 
 from supcore.errors import SupError
-from supcore.networks._spec.architecture import Architecture
+from supcore.networks.spec.architecture import Architecture
 from supcore.ops.convolution_kernels import convolution_backend, faster_precision
 from supcore.utils.runtime.device import driver_problem, fix_arithmetic, seed_everything, use_full_float32
 from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
-from supcore.workflow.jobs.memory import keep_freed_memory
+from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
 # The rules that need no gradients. If the workflow is imported as a Snakemake module, these names have a prefix.
 _PREDICTING = ("evaluate_clean", "evaluate_perturbed")
@@ -41,7 +41,7 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     running.device = {
         "type": str(device),
         "gpu": torch.cuda.get_device_name() if device.type == "cuda" else None,
-        "processor": _processor(),
+        "processor": processor(),
         "threads": torch.get_num_threads(),
         "precision": precision,
         "deform_conv_backend": None,  # set once the job calls the operator; see `Job._used_device`
@@ -58,7 +58,7 @@ def probing_device(snakemake: Any) -> torch.device:
     return claim_device(snakemake.config["device"])
 
 
-def _processor() -> str:
+def processor() -> str:
     """Return the CPU type, such as ``x86_64 AVX2``, which determines how sums are rounded."""
     return f"{platform.machine()} {torch.backends.cpu.get_cpu_capability()}"
 

@@ -16,11 +16,11 @@ from supcore.evaluation.predictions import Target, predict_clean
 from supcore.evaluation.study_job import StudyJob, Sup
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
-from supcore.utils._cache.compute_once import keep
+from supcore.utils.cache.compute_once import keep
 from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.progress import pair_progress
-from supcore.workflow.jobs.device import _processor
+from supcore.workflow.jobs.device import processor
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import load_pairs
 
@@ -55,7 +55,7 @@ def _with_predictions(target: Target, clean_errors: str) -> Target:
         # Another CPU may round differently. Save the new hash so that the file is not considered damaged.
         with suppress(OSError, ValueError, LookupError):
             (first,) = read_json(file.with_name("clean.json"))["fingerprint"]["outputs"]["predictions"]
-            note = {"replaces": {sha256(file): first or sha256(file)}, "processor": _processor()}
+            note = {"replaces": {sha256(file): first or sha256(file)}, "processor": processor()}
             write_json(file.with_suffix(".json"), note)
 
     keep(file, file.exists, predict, work="predicting the same clean pairs")

@@ -13,17 +13,17 @@ from typing import Any
 
 from supcore.errors import NoGradientError
 from supcore.evaluation.display_names import print_miniatures, print_names
-from supcore.networks._spec.advice import entered_by
-from supcore.utils._cache.compute_once import lock_job
-from supcore.utils._cache.result import counted_params
+from supcore.networks.spec.advice import entered_by
+from supcore.utils.cache.compute_once import lock_job
+from supcore.utils.cache.result import counted_params
 from supcore.utils.files import checked_writes, read_json, remove_leftovers
 from supcore.utils.runtime.provenance import USED_BACKENDS, write_provenance
 from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.fingerprints.job import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
-from supcore.workflow.jobs.job_log import _name_job_in_terminal, check_newest, open_log
+from supcore.workflow.jobs.job_log import check_newest, name_job_in_terminal, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
-from supcore.workflow.jobs.missing_gradients import _explain_and_note
+from supcore.workflow.jobs.missing_gradients import explain_and_note
 
 # How long a job with a GPU waits for another process that runs the same job.
 MINUTES_WITH_GPU = 10
@@ -65,7 +65,7 @@ class Job:
     def _report_clean_errors(self, snakemake: Any, records: Any, left_images: list[str]) -> None:
         """Log the mean of the per-image ``records`` of ``evaluate_clean``, and warn if it is far from the paper's."""
         # Imported here so that other jobs start faster.
-        from supcore.workflow.jobs._clean_errors import CleanEvaluation
+        from supcore.workflow.jobs.clean_errors import CleanEvaluation
         from supcore.workflow.planning.plan import Plan
 
         names = snakemake.wildcards
@@ -101,7 +101,7 @@ def job(snakemake: Any) -> Iterator[Job]:
         log.error("error: %s", error_before)
         sys.exit(1)
 
-    _name_job_in_terminal(" ".join([snakemake.rule, *map(str, dict(snakemake.wildcards.items()).values())]))
+    name_job_in_terminal(" ".join([snakemake.rule, *map(str, dict(snakemake.wildcards.items()).values())]))
     print_names(snakemake.config.get("names", {}))
     print_miniatures(snakemake.params.get("miniatures", {}))
 
@@ -155,7 +155,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     except Exception as error:
         explanation = explain_error(error, snakemake.rule)
         if isinstance(error, NoGradientError) and snakemake.rule.endswith("train_sup"):
-            explanation = _explain_and_note(snakemake, error)
+            explanation = explain_and_note(snakemake, error)
         if explanation is None:
             log.exception("unexpected failure in rule %s", snakemake.rule)
         else:

@@ -12,7 +12,7 @@ from supcore.errors import SupError
 # then print only new warnings to the terminal.
 FOLLOWED = "SUPCORE_FOLLOWED"
 # The environment variable with the path of the file of shown warnings under plain `snakemake`, where jobs also print
-# all other messages. See launch/_console.py.
+# all other messages. See launch/console.py.
 _SHOWN_WARNINGS = "SUPCORE_SHOWN_WARNINGS"
 
 # The loggers for supcore's messages and for Python warnings, such as PyTorch's about nondeterministic operations.
@@ -48,7 +48,7 @@ def open_log(path: Path) -> logging.Logger:
     return log
 
 
-def _name_job_in_terminal(name: str) -> None:
+def name_job_in_terminal(name: str) -> None:
     """Prefix progress messages with the job's name, because concurrent jobs share the terminal."""
     for handler in logging.getLogger("supcore").handlers:
         if isinstance(handler, _Terminal):

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from supcore.utils._cache.result import plain_params
+from supcore.utils.cache.result import plain_params
 
 
 def known_provenance(snakemake: Any) -> dict[str, Any]:

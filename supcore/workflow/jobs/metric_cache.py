@@ -1,7 +1,7 @@
 """Cache the metrics under each perturbation between runs, so that only new SUPs are evaluated.
 
 :class:`KeptRecords` is the interface through which the rule ``evaluate_perturbed`` reads and writes *cells*. A cell
-holds the per-image metrics of one network on one dataset under one perturbation; see ``_kinds/evaluations.py``.
+holds the per-image metrics of one network on one dataset under one perturbation; see ``kinds/evaluations.py``.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -10,10 +10,11 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.utils._cache.compute_once import keep
-from supcore.utils._cache.hashing import note, recall
+from supcore.utils.cache.compute_once import keep
+from supcore.utils.cache.hashing import note, recall
 from supcore.utils.files import sha256
-from supcore.workflow._kinds.evaluations import (
+from supcore.workflow.jobs.job import Job, job_identity
+from supcore.workflow.kinds.evaluations import (
     Cell,
     cell_name,
     cells_in,
@@ -23,7 +24,6 @@ from supcore.workflow._kinds.evaluations import (
     read_cell,
     write_cell,
 )
-from supcore.workflow.jobs.job import Job, job_identity
 
 _Name = tuple[Any, ...]  # source, size, epsilon and seed of a perturbation
 

@@ -19,7 +19,7 @@ from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks
 _NOTES = ".no_gradients"
 
 
-def _explain_and_note(snakemake: Any, error: NoGradientError) -> str:
+def explain_and_note(snakemake: Any, error: NoGradientError) -> str:
     """Return the error message of a failed ``train_sup`` job, and save the settings that avoid the failure."""
     from supcore.workflow.planning.plan import Plan  # imported here so that other jobs start faster
 

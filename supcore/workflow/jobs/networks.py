@@ -7,10 +7,10 @@ from typing import Any
 import torch
 
 from supcore.networks import StereoNetwork
-from supcore.networks._spec import loader
-from supcore.networks._spec.resolution import planned_spec
-from supcore.networks._spec.weights import Weights, WeightsKind
 from supcore.networks.acceleration import accelerate
+from supcore.networks.spec import loader
+from supcore.networks.spec.resolution import planned_spec
+from supcore.networks.spec.weights import Weights, WeightsKind
 
 
 def new_network(
@@ -37,9 +37,9 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
 
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
     """Load a network from a weights file, and accelerate it for attacks and inference."""
-    return accelerate(_trainable_network(description, weights, device))
+    return accelerate(trainable_network(description, weights, device))
 
 
-def _trainable_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
+def trainable_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
     """Load a network from a weights file that another job has written, without acceleration."""
     return loader.load(planned_spec(description, Weights(WeightsKind.RESULT, path=Path(weights))), device)

@@ -7,7 +7,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.file_hashes import known_contents
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.manifest import read_manifest
-from supcore.utils._cache.compute_once import keep
+from supcore.utils.cache.compute_once import keep
 
 # Each pixel stores two RGB values, a float32 disparity and a class label.
 _BYTES_PER_PIXEL = 11

@@ -20,9 +20,9 @@ from supcore.utils.files import atomic_path
 from supcore.utils.runtime.device import seed_everything
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
-from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.job import Job, job_identity
-from supcore.workflow.jobs.networks import _trainable_network, new_network
+from supcore.workflow.jobs.networks import new_network, trainable_network
+from supcore.workflow.jobs.teacher import taught_pairs
 
 
 def job_seed(snakemake: Any) -> int:
@@ -41,13 +41,13 @@ def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
     """Build the network to train, with the recipe's starting weights or with freshly initialized weights."""
     seed_everything(job_seed(snakemake))
     if snakemake.input.start:
-        network = _trainable_network(snakemake.params.network, snakemake.input.start, device)
+        network = trainable_network(snakemake.params.network, snakemake.input.start, device)
     else:
         network = new_network(snakemake.params.network, device)
         if "teacher" in snakemake.params.training:
             Distillation().initialize(network)
     if "features" in snakemake.params.training:
-        source = _trainable_network(snakemake.params.training["features"]["built"], snakemake.input.features, device)
+        source = trainable_network(snakemake.params.training["features"]["built"], snakemake.input.features, device)
         copy_features(source, network)
     if "deformable" in snakemake.params.training:
         deform(network, **snakemake.params.training["deformable"])

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from supcore.attack.options import _SCENE_BUDGETS
+from supcore.attack.options import SCENE_BUDGETS
 from supcore.workflow.planning.plan import Plan, Row
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
@@ -37,7 +37,7 @@ def _maker(plan: Plan, sup: Row) -> str:
         return "a fixed pattern"
     if source.stripes == "quick":
         return "quick stripe search"
-    if source.stripes in _SCENE_BUDGETS:
+    if source.stripes in SCENE_BUDGETS:
         return "search for stripes that follow the scene"
     if source.stripes:
         return f"stripe search, {source.stripes} predictions"

@@ -10,16 +10,16 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from supcore.errors import SupError
-from supcore.networks._spec.resolution import configured_spec, examined
-from supcore.workflow._checks.gpu import gpu_problem
-from supcore.workflow._checks.selection_leakage import selection_conflicts
-from supcore.workflow._kinds.evaluations import FORGOTTEN
+from supcore.networks.spec.resolution import configured_spec, examined
+from supcore.workflow.checks.gpu import gpu_problem
+from supcore.workflow.checks.selection_leakage import selection_conflicts
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
-from supcore.workflow.launch._console import JobConsole
-from supcore.workflow.launch._job_order import CleanFirst
-from supcore.workflow.launch._required_inputs import Fetching, kind_of
-from supcore.workflow.launch._timing import timed
+from supcore.workflow.kinds.evaluations import FORGOTTEN
+from supcore.workflow.launch.console import JobConsole
+from supcore.workflow.launch.job_order import CleanFirst
+from supcore.workflow.launch.required_inputs import Fetching, kind_of
+from supcore.workflow.launch.timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error

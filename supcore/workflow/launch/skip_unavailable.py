@@ -88,9 +88,7 @@ def ask_to_go_on(error: MissingFilesError, lost: Collection[str], overlay: Path)
     raise GoOnWithout(overlay.absolute(), list(dict.fromkeys(names)), lost, error.lines)
 
 
-def _ask_to_keep_stored(
-    error: MissingFilesError, sources: Mapping[str, Mapping[str, list[str]]], overlay: Path
-) -> None:
+def ask_to_keep_stored(error: MissingFilesError, sources: Mapping[str, Mapping[str, list[str]]], overlay: Path) -> None:
     """Like :func:`ask_to_go_on`, but keep the networks, restricted to the ``sources`` that have stored metrics."""
     if not _CAN_GO_ON.get():
         return

@@ -25,7 +25,7 @@ def benchmark_rows(plan: Plan) -> list[Row]:
     return rows
 
 
-def _benchmark_attacks(plan: Plan, network: str) -> dict[str, Any]:
+def benchmark_attacks(plan: Plan, network: str) -> dict[str, Any]:
     """Return the settings of the benchmark's attacks on a network."""
     attacks = {"protocol": plan.config.get("benchmark"), "target_only": plan.target_only(network)}
     if plan.config.get("benchmark_effort", 1) != 1:  # omit the default, so that earlier results stay up to date

@@ -12,12 +12,12 @@ from supcore.data.indexing import IndexedPairs, index_pairs
 from supcore.data.layouts.datasets import class_map
 from supcore.data.manifest import CROP
 from supcore.errors import SupError
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.header import read_header
-from supcore.networks._spec.resolution import plannable_options
 from supcore.networks.registry import (
     check_onnx_packages,
 )
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.header import read_header
+from supcore.networks.spec.resolution import plannable_options
 from supcore.utils.files import read_json, sha256
 from supcore.utils.files.package_files import resolve_path
 
@@ -63,7 +63,7 @@ def onnx_content(path: str) -> str:
 
 
 @_cached_in_folder
-def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | None]]:
+def declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | None]]:
     """Return the hashes of the files that a network declares, including files in declared folders, by file name.
 
     Raises:
@@ -82,7 +82,7 @@ def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str |
 
 
 @_cached_in_folder
-def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
+def saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
     """Read the non-default options of a built-in network from the header of its weights file.
 
     If the file is missing, the options are read from ``record``, the metadata file of the converted weights.

@@ -9,20 +9,20 @@ from pathlib import Path
 from typing import Any
 
 from supcore.attack.options import (
-    _SCENE_BUDGETS,
     QUICK_PREDICTIONS,
+    SCENE_BUDGETS,
     SEARCHED_PAIRS,
 )
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.studies import StudyPlan
-from supcore.training._defaults import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
+from supcore.training.defaults import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tables import read_rows
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.recipes import _ancestry
+from supcore.workflow.planning.recipes import ancestry
 from supcore.workflow.planning.sup_sources import Source
 
 # The number of pairs and the image size (H, W) with which one SUP optimization step was timed for each network.
@@ -31,7 +31,7 @@ STEP_SIZE = (256, 640)
 # The timed step has two forward passes (clean prediction and loss) and a backward pass, assumed to take equally long.
 PASSES = 3
 # The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
-_CHOOSING_PREDICTIONS = QUICK_PREDICTIONS + 5
+CHOOSING_PREDICTIONS = QUICK_PREDICTIONS + 5
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
 # The stage names in the cost table for trained and fine-tuned weights.
@@ -55,7 +55,7 @@ class _SupWork:
     validations: int
 
 
-def _sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
+def sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
     """Count the work for the source's SUP with this epsilon."""
     steps = source.options(epsilon)["steps"] or math.ceil(training_pairs / source.settings["batch"])
     batches = source._optimizer.batch_count(steps)
@@ -122,7 +122,7 @@ class CostEstimate:
         # Each entry is a network name and the name of its weights.
         trained: list[tuple[str, str]] = []
         for used in self.plan.used_weights:
-            trained += _ancestry(self.plan.config, used)
+            trained += ancestry(self.plan.config, used)
         for network, weights in dict.fromkeys(trained):
             entry = self.plan.config["networks"][network]["weights"][weights]
             for kind, stage in STAGES.items():
@@ -161,7 +161,7 @@ class CostEstimate:
             source = self.plan.source(name)
             jobs = len(source.grid)
             batch = source.settings["batch"]
-            work = [_sup_work(source, float(sup.epsilon), self.pairs(**source.training)) for sup in source.grid]
+            work = [sup_work(source, float(sup.epsilon), self.pairs(**source.training)) for sup in source.grid]
             all_steps = sum(each.steps for each in work)
             validated_pairs = sum(each.validations for each in work) * self.pairs(**source.validation)
 
@@ -179,7 +179,7 @@ class CostEstimate:
         for name in self.plan.sources_made_by("stripes"):
             source = self.plan.source(name)
             jobs = len(source.grid)
-            predictions = jobs * _SCENE_BUDGETS.get(source.stripes, _CHOOSING_PREDICTIONS)
+            predictions = jobs * SCENE_BUDGETS.get(source.stripes, CHOOSING_PREDICTIONS)
             if isinstance(source.stripes, int):
                 clean_predictions = min(SEARCHED_PAIRS, self.pairs(**source.training))
                 predictions = jobs * (clean_predictions + round(source.stripes / len(source.networks)))

@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore.attack.options import _SCENE_BUDGETS
+from supcore.attack.options import SCENE_BUDGETS
 from supcore.errors import SupError
 from supcore.evaluation.miniatures import find_miniature
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.tables import read_rows
-from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, _sup_work
+from supcore.workflow.planning.cost import CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, sup_work
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
 # Single-core seconds per prediction and per SUP step on one pair of STEP_SIZE, from tests/benchmarks/cpu_times.py.
@@ -144,13 +144,13 @@ class Duration:
         crop = [min(sides) for sides in zip(size, source.crop_size or size, strict=True)]
         on_crop = sum(self._time(network, "prediction", crop) for network in source.networks)
         if source.stripes == "quick":
-            return _CHOOSING_PREDICTIONS * on_crop
+            return CHOOSING_PREDICTIONS * on_crop
         if isinstance(source.stripes, str):
-            return _SCENE_BUDGETS[source.stripes] * on_crop
+            return SCENE_BUDGETS[source.stripes] * on_crop
         if source.stripes:
             return source.stripes * on_crop / len(source.networks)
 
-        work = _sup_work(source, float(wildcards["epsilon"]), self.pairs(**source.training))
+        work = sup_work(source, float(wildcards["epsilon"]), self.pairs(**source.training))
         step = sum(self._time(network, "step", crop) for network in source.networks)
         on_pair = sum(self._time(network, "prediction", size) for network in source.networks)
         # The time of a step includes a clean prediction.

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.recipes import _ancestry, lineage, origins
+from supcore.workflow.planning.recipes import ancestry, lineage, origins
 
 # The label of training pairs in the overlap table if `evaluation.held_out` is set. SUPs are then not evaluated on the
 # split that they were optimized on.
@@ -91,7 +91,7 @@ def _released_teachers(plan: Plan, dataset: str) -> list[tuple[str, str]]:
     """Return the pretrained (network, weights) that provided labels or features to a dataset's evaluated networks."""
     teachers = set()
     for target in plan.targets(dataset):
-        for ancestor in _ancestry(plan.config, (target, plan.evaluation_weights(dataset, target))):
+        for ancestor in ancestry(plan.config, (target, plan.evaluation_weights(dataset, target))):
             for key, (network, weights) in origins(plan.config, *ancestor).items():
                 if key != "start" and "registry" in plan.config["networks"][network]["weights"][weights]:
                     teachers.add((network, weights))

@@ -18,12 +18,12 @@ from supcore.data.download.registry import Checkpoint, HubSource, Registry, Weig
 from supcore.data.layouts import GENERATED_LAYOUTS, find_layout
 from supcore.errors import SupError
 from supcore.evaluation.sup_names import SupName, epsilon_text
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.known_files import recognize_by_hash
-from supcore.networks._spec.resolution import resolve
-from supcore.networks._spec.weights import LazyRegistry, configured_weights
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.known_files import recognize_by_hash
+from supcore.networks.spec.resolution import resolve
+from supcore.networks.spec.weights import LazyRegistry, configured_weights
 from supcore.utils.files.package_files import SHIPPED, resolve_path
-from supcore.workflow.planning.configured_files import _declared_contents, _saved_options, file_content, onnx_content
+from supcore.workflow.planning.configured_files import declared_contents, file_content, onnx_content, saved_options
 from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
 from supcore.workflow.planning.stand_ins import stand_ins
 from supcore.workflow.planning.sup_sources import (
@@ -134,7 +134,7 @@ class Plan:
         if "bundled" in weights_entry:
             records = [f"{folder}/weights/{network}/{weights}.json" for folder in (self._shared, *self._stored_runs)]
             record = next(filter(os.path.exists, records), records[0])
-            saved = _saved_options(self.architecture(network), weights_entry["bundled"], record)
+            saved = saved_options(self.architecture(network), weights_entry["bundled"], record)
         spec = resolve(
             self._architecture(network),
             configured_weights(weights_entry),
@@ -181,7 +181,7 @@ class Plan:
             description["program"] = [content for content in programs if content]
         declared = self.config["networks"][network].get("files")
         if declared:
-            description["files"] = dict(_declared_contents(f"networks.{network}.files", tuple(declared)))
+            description["files"] = dict(declared_contents(f"networks.{network}.files", tuple(declared)))
         return description
 
     def code(self, network: str) -> str | None:

@@ -4,8 +4,8 @@ If the slowest evaluation started last, the other cores would be idle at the end
 ``--prioritize`` cannot express this order, because it gives all of these jobs the same priority.
 """
 
-from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS
+from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.tables import read_rows
 

@@ -79,7 +79,7 @@ def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, 
     return places
 
 
-def _ancestry(config: Config, *path: tuple[str, str]) -> Iterator[tuple[str, str]]:
+def ancestry(config: Config, *path: tuple[str, str]) -> Iterator[tuple[str, str]]:
     """Yield the last (network, weights) of ``path``, then all its ancestors by :func:`origins`, newest first."""
     network, weights = path[-1]
     if weights not in config["networks"].get(network, {}).get("weights", {}):
@@ -92,7 +92,7 @@ def _ancestry(config: Config, *path: tuple[str, str]) -> Iterator[tuple[str, str
                 f"config key networks.{first_network}.weights.{first_weights}: depends on itself; change the {key} "
                 "of a recipe"
             )
-        yield from _ancestry(config, *path, origin)
+        yield from ancestry(config, *path, origin)
 
 
 def lineage(config: Config, network: str, weights: str) -> Iterator[tuple[str, str]]:
@@ -101,7 +101,7 @@ def lineage(config: Config, network: str, weights: str) -> Iterator[tuple[str, s
     Raises:
         SupError: the weights depend on themselves.
     """
-    for ancestor, its_weights in _ancestry(config, (network, weights)):
+    for ancestor, its_weights in ancestry(config, (network, weights)):
         entry = config["networks"][ancestor]["weights"][its_weights]
         for kind, section in SECTIONS.items():
             if kind in entry:

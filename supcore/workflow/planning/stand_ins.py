@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from supcore.evaluation.miniatures import find_miniature
-from supcore.workflow.planning._students import distilled_networks, finished_students
+from supcore.workflow.planning.students import distilled_networks, finished_students
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

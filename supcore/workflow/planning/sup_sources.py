@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from supcore.attack.options import _SCENE_BUDGETS, OPTIMIZERS, Optimizer, step_settings
+from supcore.attack.options import OPTIMIZERS, SCENE_BUDGETS, Optimizer, step_settings
 from supcore.errors import SupError
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.sup_names import SupName, epsilon_text
@@ -141,7 +141,7 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
             settings[key] = own_keys[key]
 
     # Stripes that follow the scene depend on the image row, and are searched on whole pairs.
-    if own_keys.get("stripes") in _SCENE_BUDGETS:
+    if own_keys.get("stripes") in SCENE_BUDGETS:
         settings["sizes"] = ["full"]
         settings.pop("crop_size", None)
     return settings
@@ -193,7 +193,7 @@ class Source:
 
     def _is_tall(self, size: str) -> bool:
         """Return whether the rows of the source's SUPs of this size correspond to the rows of the training images."""
-        return self.stripes in _SCENE_BUDGETS or size.startswith("tall")
+        return self.stripes in SCENE_BUDGETS or size.startswith("tall")
 
     @property
     def _is_for_ranking(self) -> bool:

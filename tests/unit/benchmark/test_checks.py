@@ -8,7 +8,7 @@ import torch
 from examples.defense import Rounded
 from supcore.benchmark import checks
 from supcore.data import StereoDataset, find_pairs
-from supcore.evaluation._shifted_view_check import following, following_tilt
+from supcore.evaluation.shifted_view_check import following, following_tilt
 from supcore.utils.files import read_json
 from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets
@@ -54,7 +54,7 @@ def test_the_gradient_of_a_sharp_softmax_turns_within_a_gray_level(pairs):
 def test_an_output_that_is_rounded_with_a_straight_through_gradient_is_not_saturated(pairs):
     network = defenses.WholePixels().eval()
     pair = [view[:1] for view in pairs]
-    assert checks._saturation(network, *pair, checks.gradient(network, *pair)) == 0
+    assert checks.saturation(network, *pair, checks.gradient(network, *pair)) == 0
 
 
 @pytest.mark.slow

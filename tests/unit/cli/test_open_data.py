@@ -14,7 +14,7 @@ from safetensors import safe_open
 
 from supcore import load_pretrained, read_pair
 from supcore.benchmark import attacks, open_data
-from supcore.benchmark._full_resolution import whole_scene_errors
+from supcore.benchmark.full_resolution import whole_scene_errors
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.benchmark.pool import PoolEntry
 from supcore.data import StereoSample, read_disparity

@@ -13,7 +13,7 @@ LABEL = "transfer-tile48-0.02-synthetic-driving-ground-truth-d1"
 @pytest.fixture(autouse=True)
 def names(monkeypatch):
     """No name stays for other tests."""
-    monkeypatch.setattr(display_names, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "CHOSEN", {})
 
 
 def test_a_printed_table_has_the_networks_sources_and_names_that_were_asked_for(tmp_path):

@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from supcore.corruptions import GROUPS, chosen_corruptions, corrupt, corrupt_pair
-from supcore.data._given_pairs import given_pairs
+from supcore.data.given_pairs import given_pairs
 from supcore.errors import SupError
 from supcore.evaluation.conditions import corrupted, unperturbed
 from supcore.evaluation.predictions import Target

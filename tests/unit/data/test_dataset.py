@@ -170,7 +170,7 @@ def test_a_pair_in_memory_occupies_about_its_size(tmp_path):
 import psutil
 from supcore.data.dataset import StereoDataset, load_batches
 from supcore.data.manifest import StereoSample
-from supcore.workflow.jobs.memory import keep_freed_memory
+from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
 keep_freed_memory(of_any_size=True)
 pairs = StereoDataset([StereoSample("view.png", "view.png", "truth.png")] * 60, (256, 640), keep_in_memory=True)

@@ -7,7 +7,7 @@ from supcore.data.dataset import StereoPair
 from supcore.evaluation.disparity_range import disparity_limit, range_remedy, range_warning
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.acceleration import accelerate
-from supcore.networks.loading.weight_differences import origin_header
+from supcore.networks.loading.finetuning_deltas import origin_header
 
 
 def pair(beyond, known=1000):

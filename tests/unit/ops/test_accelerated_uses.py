@@ -12,7 +12,7 @@ from torch.nn.utils import parametrizations, prune
 from supcore import accelerate, make_sup
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork, load_weights, save_weights
-from supcore.networks.acceleration.plain_layout import Convolutions
+from supcore.networks.acceleration.convolution_dispatch import Convolutions
 from supcore.ops.convolution_kernels import convolution_backend
 from tests.unit.networks.small import random_pair, untrained, with_random_norms
 

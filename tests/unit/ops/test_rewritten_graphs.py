@@ -4,7 +4,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from supcore.networks.onnx._rewriting import rewrite
+from supcore.networks.onnx.rewriting import rewrite
 from supcore.networks.onnx.tracing import recorded
 
 ROWS = torch.arange(6).view(-1, 1, 1)

@@ -39,7 +39,7 @@ def test_lines_have_a_gap_where_an_epsilon_was_not_measured():
 
 
 def test_a_network_has_one_color_in_all_figures_and_a_sup_for_several_is_named_after_them(monkeypatch):
-    monkeypatch.setattr(display_names, "_RUN", {})
+    monkeypatch.setattr(display_names, "RUN", {})
     assert series_looks(["aanet", "SUP from PSMNet"])["aanet"] == series_looks(["SUP from AANet"])["SUP from AANet"]
     ensembles = {"left": ["mine", "aanet"], "right": ["mine", "aanet"], "all": ["mine", "aanet", "psmnet"]}
     display_names.print_run({"aanet": ["aanet"], "mine": ["mine"], **ensembles})
@@ -190,6 +190,6 @@ def test_the_heat_map_explains_its_parentheses_only_if_it_has_any():
 
 
 def test_dollar_signs_in_a_name_are_no_formula(monkeypatch):
-    monkeypatch.setattr(display_names, "_CHOSEN", {"mine": "$a^$"})
+    monkeypatch.setattr(display_names, "CHOSEN", {"mine": "$a^$"})
     figure = transfer_heatmap(frame([row("mine", "mine", 80.0)]))
     assert [name.get_parse_math() for name in figure.axes[0].get_xticklabels()] == [False]

@@ -10,7 +10,7 @@ from snakemake.utils import update_config
 
 from supcore import StereoPerturbation, __version__
 from supcore.evaluation import display_names
-from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
+from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
 from supcore.studies import find_study, make_study
 from supcore.studies.protocol.recorded import recorded_facts
 from supcore.studies.transfer import Transfer
@@ -62,7 +62,7 @@ def printed(monkeypatch, tmp_path):
 
     def of(overlay="{}", study="transfer"):
         plan = plan_with(overlay)
-        monkeypatch.setattr(display_names, "_RUN", plan.names)
+        monkeypatch.setattr(display_names, "RUN", plan.names)
         rows = []
         for target in plan.networks:
             for source, size, epsilon, seed in plan.perturbations("kitti2015", target):
@@ -72,7 +72,7 @@ def printed(monkeypatch, tmp_path):
         records = [tmp_path / network / "weights/clean.csv" for network in plan.networks]
         settings["recorded"] = recorded_facts(table, settings["methods"], records, [tmp_path / "absent", tmp_path])
         report = make_study(study, json.loads(json.dumps(settings, sort_keys=True)))
-        return _with_protocol(document(report.all_matrices(table), to_markdown), report._protocol(table))
+        return with_protocol(document(report.all_matrices(table), to_markdown), report._protocol(table))
 
     return of
 

@@ -17,7 +17,7 @@ from supcore.reporting.reproduction.published import load_published
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.stored_tables import read_csv
 from supcore.studies import make_study
-from supcore.studies._encoders import Encoder
+from supcore.studies.encoders import Encoder
 from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from tests.configurations import REPOSITORY, merged, planned

@@ -11,7 +11,7 @@ from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
-from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
+from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
 from supcore.studies import make_study
 from tests.unit.reporting.test_printed_tables import NAMES
 from tests.unit.studies.rows import frame, row
@@ -41,7 +41,7 @@ TABLE = frame(
 
 @pytest.fixture(autouse=True)
 def _without_a_run(monkeypatch):
-    monkeypatch.setattr(display_names, "_RUN", {})
+    monkeypatch.setattr(display_names, "RUN", {})
 
 
 def cells(matrix):
@@ -186,12 +186,12 @@ def test_many_networks_with_any_names_fit_one_column_without_scaling(monkeypatch
         "网络网络网络",
         "a name of several long words",
     ] * 3
-    monkeypatch.setattr(display_names, "_CHOSEN", {f"net{number}": name for number, name in enumerate(names)})
+    monkeypatch.setattr(display_names, "CHOSEN", {f"net{number}": name for number, name in enumerate(names)})
     rows = []
-    for network in display_names._CHOSEN:
+    for network in display_names.CHOSEN:
         rows += [row(network, source, 100.0, epe_mean=54.32) for source in ("none", "noise", "net0", "net1")]
         rows.append(row(network, f"{network}_stripes", 100.0, epe_mean=54.32))
-    tables = _with_protocol(document(STUDY.matrices(frame(rows)), to_latex), " ".join(NAMES))
+    tables = with_protocol(document(STUDY.matrices(frame(rows)), to_latex), " ".join(NAMES))
     assert "resizebox" not in tables
     paper = (
         f"\\documentclass[twocolumn]{{article}}\\usepackage{{booktabs}}\\begin{{document}}\n{tables}\\end{{document}}"

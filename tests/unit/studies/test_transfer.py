@@ -16,7 +16,7 @@ NAMES = {"psmnet": ["psmnet"], "student": ["student"], "lines": [], "both": ["ps
 
 @pytest.fixture(autouse=True)
 def _run(monkeypatch):
-    monkeypatch.setattr(display_names, "_RUN", NAMES)
+    monkeypatch.setattr(display_names, "RUN", NAMES)
 
 
 def table(*cells, **common):
@@ -82,7 +82,7 @@ def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(pu
 
 
 def test_tables_and_figures_follow_the_order_of_the_run_and_csv_files_do_not(monkeypatch):
-    monkeypatch.setattr(display_names, "_RUN", {})
+    monkeypatch.setattr(display_names, "RUN", {})
     display_names.print_run({"psmnet": ["psmnet"]})
     display_names.print_run({"zebra": ["zebra"], "aanet": ["aanet"], "psmnet": ["psmnet"], "lines": []})
     networks = ["psmnet", "aanet", "zebra"]
@@ -104,7 +104,7 @@ SEARCHES = {"psmnet_stripes": ["psmnet"], "student_stripes": ["student"]}
 
 @pytest.mark.parametrize("settings", [{"searches": SEARCHES, "merged": list(SEARCHES)}, {}], ids=["run", "bare CSV"])
 def test_the_stripes_of_all_networks_share_a_row_that_counts_for_the_highest_error(monkeypatch, settings):
-    monkeypatch.setattr(display_names, "_RUN", NAMES | SEARCHES)
+    monkeypatch.setattr(display_names, "RUN", NAMES | SEARCHES)
     cells = [("psmnet", "psmnet_stripes", 60), ("student", "student_stripes", 7), ("student", "lines", 5)]
     errors = table(("psmnet", "psmnet", 40), ("student", "psmnet", 9), *cells)
     study = make_study("transfer", settings)
@@ -125,7 +125,7 @@ def test_the_stripes_of_all_networks_share_a_row_that_counts_for_the_highest_err
 
 
 def test_an_ensemble_is_a_white_box_attack_and_transferred_stripes_are_not(monkeypatch):
-    monkeypatch.setattr(display_names, "_RUN", NAMES | SEARCHES)
+    monkeypatch.setattr(display_names, "RUN", NAMES | SEARCHES)
     errors = table(*[(target, source, 9) for target in ("psmnet", "student") for source in ("both", "psmnet_stripes")])
     matrix, _ = make_study("transfer", {"searches": SEARCHES, "merged": []}).matrices(errors)
     assert matrix.bold.sum(axis="columns").to_dict() == {"both": 2, "psmnet_stripes": 0}

@@ -11,9 +11,9 @@ from supcore import accelerate, defend, from_module, load_pretrained
 from supcore.data import StereoDataset, find_pairs
 from supcore.errors import SupError
 from supcore.networks import build_network, save_weights
-from supcore.training import TrainingOptions, _check_budget
-from supcore.training._defaults import CHECKPOINT_EVERY, CROP_SIZES, FOR_LARGE, FOR_SMALL, THOROUGH, default_settings
-from supcore.training._defense import _training_options
+from supcore.training import TrainingOptions, check_budget
+from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, FOR_LARGE, FOR_SMALL, THOROUGH, default_settings
+from supcore.training.defense import _training_options
 from supcore.utils.files.tensors import read_tensors
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY
@@ -94,8 +94,8 @@ class Interrupted(Model):
 
 
 def test_a_run_that_stops_during_an_attack_resumes_to_the_same_weights(items, tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.training._defaults.STEPS_PER_ATTACK", 11)
-    monkeypatch.setattr("supcore.training._check_budget.SHORT_TRAINING", 10_000)
+    monkeypatch.setattr("supcore.training.defaults.STEPS_PER_ATTACK", 11)
+    monkeypatch.setattr("supcore.training.check_budget.SHORT_TRAINING", 10_000)
     # The attacks of 22 steps follow the training steps 11, 22 and 33, and the checkpoint follows step 30.
     settings = {"read": read, "steps": 44, "batch": 1, "checkpoint": tmp_path / "work"}
     whole, stopped, resumed = Interrupted(), Interrupted(), Interrupted()
@@ -151,10 +151,10 @@ def test_a_thorough_training_is_longer():
 def test_the_check_is_shortened_only_after_a_trial():
     network = build_toy()
     for settings in (FOR_SMALL, FOR_LARGE):
-        efforts = _check_budget.check_efforts(network, (256, 640), 10, settings.steps)
+        efforts = check_budget.check_efforts(network, (256, 640), 10, settings.steps)
         assert (efforts.result, efforts.is_shortened) == (1, False)
         assert efforts.further_steps >= 10_000
-    trial = _check_budget.check_efforts(network, (256, 640), 10, 15)
+    trial = check_budget.check_efforts(network, (256, 640), 10, 15)
     assert (trial.is_shortened, trial.further_steps) == (True, 0)
     assert trial.result == pytest.approx(0.1)
 

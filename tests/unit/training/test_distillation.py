@@ -15,7 +15,7 @@ from supcore.errors import SupError
 from supcore.networks.fast.alterations import has_altered_part
 from supcore.training import Piecewise, train_stereo
 from supcore.training.distillation import Distillation, TaughtPairs, copy_features
-from supcore.training.distillation._student_crops import student_crop
+from supcore.training.distillation.student_crops import student_crop
 from supcore.training.pseudo_labels import labeled
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.validation.plausibility import noting_doubts

@@ -12,7 +12,7 @@ from supcore.data import StereoDataset, find_pairs
 from supcore.data.augmentation import AugmentationOptions
 from supcore.errors import SupError
 from supcore.networks import load_weights, save_weights
-from supcore.networks.loading.weight_differences import origin_header
+from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.training.finetuning import Finetuning
 from supcore.utils.files import sha256

@@ -14,7 +14,7 @@ def test_only_the_page_of_a_leaderboard_needs_the_extra_which_is_then_named(tmp_
     program = """
 import sys
 sys.modules.update(dict.fromkeys(["matplotlib", "seaborn", "tabulate"]))
-import supcore.cli.paper_format, supcore.benchmark.runner, supcore.reporting.leaderboards.benchmark_table
+import supcore.cli.published_comparison, supcore.benchmark.runner, supcore.reporting.leaderboards.benchmark_table
 from supcore.cli.main import main
 command = ["leaderboard", "reference_results/benchmark/open_data.json", "-o"]
 main([*command, "board.csv"], standalone_mode=False)

@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from supcore.attack.options import _SCENE_BUDGETS, SCENE_PREDICTIONS
+from supcore.attack.options import SCENE_BUDGETS, SCENE_PREDICTIONS
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.resumable_search import search_scene_stripes
 from supcore.data.dataset import StereoDataset
@@ -75,7 +75,7 @@ def test_a_wide_search_keeps_its_budget_and_is_at_least_as_strong(make_pairs, tm
     _, wide = search_scene_stripes(
         [network], pairs, 0.02, checkpoint=tmp_path / "wide", progress=counts.append, wide=True
     )
-    assert narrow["predictions"] < counts[-1] <= _SCENE_BUDGETS["wide"]
+    assert narrow["predictions"] < counts[-1] <= SCENE_BUDGETS["wide"]
     assert wide["scene_stripes"]["search_error"] >= narrow["scene_stripes"]["search_error"]
 
 

@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from supcore.attack.options import Goal, SupOptions, multistart_rounds
-from supcore.attack.sup._frequencies import BandLimitedAttack, shift_vertical_frequencies
+from supcore.attack.sup.frequencies import BandLimitedAttack, shift_vertical_frequencies
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.seen_pairs import pair_hash, seen_pairs
 from supcore.attack.sup.two_stages import smooth_d1

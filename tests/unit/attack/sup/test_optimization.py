@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from supcore.attack.options import Goal, SupOptions
-from supcore.attack.sup._run import ordered_batches
 from supcore.attack.sup.optimization import optimize_sup
+from supcore.attack.sup.run import ordered_batches
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset, stack_pairs

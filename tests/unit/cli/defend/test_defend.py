@@ -69,7 +69,7 @@ def test_an_interrupted_run_gives_the_same_bytes(tmp_path, tmp_path_factory, mon
     supcore(*ON_TOY, "-o", weights)
     made = tmp_path / "made.safetensors"
     with monkeypatch.context() as patch:
-        patch.setattr("supcore.training._defense.StepProgress", Interrupting)
+        patch.setattr("supcore.training.defense.StepProgress", Interrupting)
         assert run(*ON_TOY, "-o", made).exit_code == 1
     assert [file.name for file in tmp_path.iterdir()] == [".made.safetensors.unfinished"]
     assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
@@ -117,7 +117,7 @@ def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_pa
 def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, monkeypatch):
     made = tmp_path / "made.safetensors"
     with monkeypatch.context() as patch:
-        patch.setattr("supcore.training._defense.StepProgress", Interrupting)
+        patch.setattr("supcore.training.defense.StepProgress", Interrupting)
         run(*ON_TOY, "--held-out", 0, "-o", made)
     assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
 
@@ -222,7 +222,7 @@ def test_a_full_temporary_folder_gets_one_line(tmp_path, monkeypatch):
 
 
 def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_path, monkeypatch):
-    for module in ("labels", "_defense"):
+    for module in ("labels", "defense"):
         monkeypatch.setattr(f"supcore.training.{module}.MOST_PAIRS", 2)
     made = tmp_path / "made.safetensors"
     supcore("defend", *TOY, *SHORT, *TRUTH, "--held-out", 0, "-o", made)

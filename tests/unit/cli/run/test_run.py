@@ -13,7 +13,7 @@ from snakemake_interface_logger_plugins.common import LogEvent
 
 from supcore.cli.files import TEMPLATES
 from supcore.cli.run import _create_missing_logs, _sorted_arguments, default_config
-from supcore.cli.run._warnings import each_warning_once
+from supcore.cli.run.unique_warnings import each_warning_once
 from supcore.utils.files.package_files import shipped_file
 from supcore.workflow.snakemake_internals import LOGGER
 from tests.configurations import REPOSITORY

@@ -11,8 +11,8 @@ import torch
 import yaml
 
 from supcore.networks import load_pretrained
-from supcore.networks._spec import loader
 from supcore.networks.loading.pretrained import default_cache
+from supcore.networks.spec import loader
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.conftest import SMALL
 from tests.unit.data.download.conftest import digest, zipped

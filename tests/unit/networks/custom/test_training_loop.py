@@ -13,9 +13,9 @@ from supcore import from_module, load_pretrained, make_sup
 from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
 from supcore.networks import save_weights
-from supcore.networks._snapshot import Snapshot
 from supcore.networks.autodetect.conventions import InputConvention, OutputConvention
 from supcore.networks.custom.module_probe import ProbedCode
+from supcore.networks.snapshot import Snapshot
 from supcore.utils.files.tensors import read_tensors
 
 GIVEN = {"values": "0..1", "output": 0, "factor": 1, "padding_unit": 1}

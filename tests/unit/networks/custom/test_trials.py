@@ -6,7 +6,7 @@ import pytest
 import torch
 from torch import nn
 
-from supcore.benchmark.progress import PassCost, Progress, _counting_passes
+from supcore.benchmark.progress import PassCost, Progress, counting_passes
 from supcore.networks.acceleration import accelerate
 from tests.unit.networks.custom.plain import as_users_module
 
@@ -46,7 +46,7 @@ def test_the_first_call_has_the_effects_of_one_plain_call(views, is_training):
 def test_the_benchmark_does_not_count_the_comparison_of_kernels(views):
     network = accelerate(as_users_module(Noisy()).requires_grad_(False))
     progress = Progress()
-    with _counting_passes(network, progress):
+    with counting_passes(network, progress):
         network.predict(*views, is_search=True)
         network(*views.requires_grad_())
     assert progress.done == PassCost(predictions=2, gradients=2)

@@ -7,11 +7,11 @@ from torch import nn
 
 from supcore.cli.main import main
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
-from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.known_files import recognize, recognize_onnx
-from supcore.networks._spec.weights import LazyRegistry
 from supcore.networks.architectures.psmnet import PSMNet
 from supcore.networks.options import PSMNetOptions
+from supcore.networks.spec.architecture import Architecture
+from supcore.networks.spec.known_files import recognize, recognize_onnx
+from supcore.networks.spec.weights import LazyRegistry
 from supcore.utils.files import sha256, write_json
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.validation.plausibility import noting_doubts

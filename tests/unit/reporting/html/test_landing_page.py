@@ -7,7 +7,7 @@ import pytest
 from PIL import Image
 
 from supcore.errors import SupError
-from supcore.reporting.html.rendering import _landing_page, closing_lines, names_width, picture
+from supcore.reporting.html.rendering import closing_lines, landing_page, names_width, picture
 from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.pictures import Scene
@@ -54,7 +54,7 @@ def make_page(tmp_path_factory, published):
 
     def make(table=TABLE, comparison=nothing, featured=FEATURED, scenes=SCENES, curves=None):
         shown = file if featured else None
-        return _landing_page(
+        return landing_page(
             leaderboard(table, ATTACKED),
             comparison,
             CLAIMS,

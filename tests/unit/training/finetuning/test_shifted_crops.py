@@ -6,7 +6,7 @@ import torch
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import StereoPair
 from supcore.training import TrainingOptions
-from supcore.training.finetuning._shifted_crops import moved_crop
+from supcore.training.finetuning.shifted_crops import moved_crop
 
 
 def test_labels_lead_to_the_same_texture_and_never_into_the_padding():

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from supcore.utils._cache.hashing import HashCache
-from supcore.utils._cache.kind import Kind
-from supcore.utils._cache.record import hashes_by_path
-from supcore.utils._cache.result import Result
+from supcore.utils.cache.hashing import HashCache
+from supcore.utils.cache.kind import Kind
+from supcore.utils.cache.record import hashes_by_path
+from supcore.utils.cache.result import Result
 
 
 @pytest.fixture(autouse=True)

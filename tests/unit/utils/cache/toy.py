@@ -4,11 +4,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from types import SimpleNamespace
 
-from supcore.utils._cache.hashing import digest_of
-from supcore.utils._cache.job import Work
-from supcore.utils._cache.kind import Kind
-from supcore.utils._cache.result import Result
-from supcore.utils._cache.scheduler import Run
+from supcore.utils.cache.hashing import digest_of
+from supcore.utils.cache.job import Work
+from supcore.utils.cache.kind import Kind
+from supcore.utils.cache.result import Result
+from supcore.utils.cache.scheduler import Run
 from supcore.utils.files import sha256, write_json, write_text
 
 

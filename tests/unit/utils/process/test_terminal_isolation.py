@@ -10,7 +10,7 @@ from tests.unit.cli.command import supcore
 
 HANG_UP = """
 import signal
-from supcore.utils._process.terminal_isolation import prepare_process
+from supcore.utils.process.terminal_isolation import prepare_process
 
 signal.signal(signal.SIGHUP, signal.{hangup})
 signal.signal(signal.SIGINT, signal.{interruption})

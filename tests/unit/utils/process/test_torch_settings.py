@@ -6,8 +6,8 @@ import pytest
 import torch
 
 from supcore.networks import build_network
-from supcore.utils._process.torch_settings import restoring_torch_settings
 from supcore.utils.imports import import_from
+from supcore.utils.process.torch_settings import restoring_torch_settings
 from supcore.utils.runtime.device import use_full_float32
 
 MODULE = """

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from supcore.cli._demo import demo_overlays
+from supcore.cli.demo import demo_overlays
 from supcore.data.indexing import index_pairs
 from supcore.errors import SupError
 from supcore.workflow.config.configuration import read_plan

@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 
-from supcore.workflow.jobs._clean_errors import CleanEvaluation
+from supcore.workflow.jobs.clean_errors import CleanEvaluation
 from tests.configurations import planned
 
 PAPER_FRAMES = range(160, 200)

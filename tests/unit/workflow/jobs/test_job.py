@@ -21,7 +21,7 @@ from snakemake.iocontainers import Namedlist
 from supcore import __version__
 from supcore.errors import SupError
 from supcore.evaluation import display_names
-from supcore.utils._cache.compute_once import lock_job
+from supcore.utils.cache.compute_once import lock_job
 from supcore.utils.runtime import provenance
 from supcore.workflow.jobs.job import Job, job
 from supcore.workflow.jobs.job_errors import explain_error, note_lasting_error
@@ -56,7 +56,7 @@ def run_job(folder, params, attempt):
 
 
 def test_a_job_prints_the_names_of_the_configuration(tmp_path, monkeypatch):
-    monkeypatch.setattr(display_names, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "CHOSEN", {})
     for name in ("supcore", "py.warnings"):  # a job keeps its handlers until its process ends
         monkeypatch.setattr(logging.getLogger(name), "handlers", [])
     nothing = Namedlist()

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from supcore.workflow.jobs import memory
+from supcore.workflow.jobs import malloc_settings
 from supcore.workflow.planning.priorities import evaluation_priority
 
 
@@ -34,7 +34,7 @@ print(resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before)
 )
 def test_a_freed_block_serves_again(of_any_size, environment, is_kept):
     plain = {name: value for name, value in os.environ.items() if "MALLOC" not in name and name != "GLIBC_TUNABLES"}
-    program = PAGE_FAULTS.format(file=memory.__file__, of_any_size=of_any_size)
+    program = PAGE_FAULTS.format(file=malloc_settings.__file__, of_any_size=of_any_size)
     done = subprocess.run(
         [sys.executable, "-c", program], env={**plain, **environment}, capture_output=True, text=True, check=True
     )

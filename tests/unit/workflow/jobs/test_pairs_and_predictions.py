@@ -21,11 +21,11 @@ from supcore.errors import SupError
 from supcore.networks import save_weights
 from supcore.training.pseudo_labels import labeled
 from supcore.utils.validation.plausibility import noting_doubts
-from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
+from supcore.workflow.jobs.teacher import taught_pairs
 from tests.configurations import REPOSITORY
 from tests.conftest import SMALL, build_small
 

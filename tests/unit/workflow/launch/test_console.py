@@ -3,7 +3,7 @@
 import pytest
 
 from supcore.utils.runtime.progress import StepProgress
-from supcore.workflow.launch._console import latest_progress, status_lines
+from supcore.workflow.launch.console import latest_progress, status_lines
 
 NOTE = "loss 1.2000, clipped 40.9 %, D1 vs ground truth {} %, vs clean 60.12 %"
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from supcore.workflow.launch._timing import timed
+from supcore.workflow.launch.timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from tests.configurations import merged, planned

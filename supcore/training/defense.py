@@ -1,0 +1,322 @@
+"""Make a network robust with one call."""
+
+import logging
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch.utils.data import Dataset
+
+from supcore.attack.crops import check_crop_size
+from supcore.attack.search_utils import evenly_spaced
+from supcore.attack.sup.seen_pairs import tuning_header_of
+from supcore.data.augmentation import AugmentationOptions
+from supcore.data.dataset import StereoDataset, whole_tiles
+from supcore.data.given_pairs import chosen_pairs, given_pairs
+from supcore.errors import SupError
+from supcore.evaluation.disparity_range import check_range
+from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
+from supcore.evaluation.predictions import judge_matcher
+from supcore.networks import StereoNetwork
+from supcore.networks.base import declared_attribute, folded_error
+from supcore.networks.determinism import doubt_repetition
+from supcore.networks.loading.finetuning_deltas import origin_header
+from supcore.networks.output_checks import network_name
+from supcore.networks.spec.advice import advice, option_text
+from supcore.networks.spec.bare_modules import check_network
+from supcore.networks.spec.origin_and_options import origin_of, record_origin
+from supcore.training.before_after import DefenseCheck, DefenseResult
+from supcore.training.check_budget import check_efforts
+from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST_HELD_OUT, Settings, default_settings
+from supcore.training.finetuning import AlternatingFinetuning, Finetuning
+from supcore.training.options import TrainingOptions
+from supcore.training.pseudo_labels import MOST_PAIRS
+from supcore.training.removed_methods import protect_checkpoint, unfinished_job
+from supcore.training.trainer import Row, train_stereo
+from supcore.utils.files.scratch import scratch_folder
+from supcore.utils.plain_numbers import to_builtin
+from supcore.utils.process.default_device import cpu_as_default
+from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.runtime.progress import StepProgress
+from supcore.utils.runtime.seeding import derived_seed
+from supcore.utils.validation.inputs import InputError
+
+logger = logging.getLogger(__name__)
+
+Log = Callable[[str], object]
+
+
+@cpu_as_default()
+def defend(
+    network: StereoNetwork,
+    pairs: Sequence[Any] | Dataset[Any],
+    *,
+    read: Callable[[Any], Sequence[Any]] | None = None,
+    method: str | None = None,
+    thorough: bool = False,
+    steps: int | None = None,
+    batch: int | None = None,
+    crop_size: tuple[int, int] | None = None,
+    learning_rate: float | None = None,
+    epsilons: Sequence[float] | None = None,
+    clean_share: float | None = None,
+    original_share: float | None = None,
+    held_out: int | None = None,
+    seed: int = 0,
+    checkpoint: str | Path | None = None,
+    log: Log | None = None,
+    on_trained: Callable[[dict[str, Any]], object] | None = None,
+) -> DefenseResult:
+    """Fine-tune a network in place to make it more robust to SUPs, and return its errors before and after.
+
+    Ground truth is optional. The errors are measured on held-out pairs, with new attacks at epsilon 0.02. Settings that
+    are None receive defaults that suit the size of the network; ``supcore defend --help`` lists them. The training
+    modes and ``requires_grad`` flags of the network, and the global random number generators, are the same afterwards.
+    Frozen parameters are not trained, unless all parameters are frozen.
+
+    Args:
+        network: the network, which is trained on its device. For a module that :func:`~supcore.from_module` wraps, the
+            module's own parameters change, so its ``state_dict()`` contains the result.
+        pairs: a list or a dataset, as for :func:`~supcore.make_sup`. Provide at least two dozen varied scenes.
+        read: maps each item to ``(left, right)`` or ``(left, right, disparity)``, if the items have another form.
+        method: ``alternating``, which is the only method; see :class:`~supcore.training.AlternatingFinetuning`.
+        thorough: train for four times as many steps.
+        steps: the number of training steps.
+        batch: the number of crops per step.
+        crop_size: (h, w) of the random crops in pixels.
+        learning_rate: the peak learning rate.
+        epsilons: the bounds of the perturbations during training, for images in [0, 1].
+        clean_share: the fraction of crops that are not perturbed, in [0, 1).
+        original_share: the fraction of the original weights in the result, in [0, 1).
+        held_out: the number of pairs, taken from the end, that are only used to measure the errors. The default is a
+            fifth of the pairs, at least 1 and at most 10. With 0, the errors are measured on training pairs.
+        seed: the seed of the crops, the perturbations and the attacks.
+        checkpoint: a file from which an interrupted call resumes, if it receives the original weights again. The file
+            is deleted when the training is finished.
+        log: called with lines about the settings and the progress. By default, they go to the logger ``supcore`` at the
+            level INFO, and the warnings of the result at the level WARNING. A terminal also shows a progress bar.
+        on_trained: called before the errors are measured, with the ``metadata`` for
+            :func:`~supcore.networks.save_weights`. Use it to save the weights as early as possible.
+
+    Returns:
+        The errors: for example, ``result.before.attacked`` and ``result.after.clean`` are D1 in percent. Print the
+        result to see all of them, and read ``result.warnings``.
+
+    Raises:
+        SupError: a pair or an argument is invalid, the network cannot be trained, or the checkpoint belongs to a
+            removed method.
+    """
+    check_method(method, checkpoint)
+    _check_trainable(network)
+    crop_size, held_out, seed = to_builtin((crop_size, held_out, seed))
+    given: dict[str, Any] = {"steps": steps, "batch": batch, "learning_rate": learning_rate, "epsilons": epsilons}
+    given |= {"clean_share": clean_share, "original_share": original_share}
+    given = {name: to_builtin(value) for name, value in given.items() if value is not None}
+    _check_numbers(given, crop_size)
+    say = log or logger.info
+
+    with _training_state(network, seed), scratch_folder() as folder:
+        checkpoint = Path(checkpoint or folder / "checkpoint.pt")
+
+        # Split the pairs, and complete the settings.
+        dataset = given_pairs(pairs, read, seed=seed)
+        held_out = _held_out_count(held_out, len(dataset), checkpoint)
+        training, checked, size = _split(dataset, held_out)
+        parameter_count = sum(parameter.numel() for parameter in network.parameters())
+        settings = replace(default_settings(parameter_count, thorough), **given)
+        options = _training_options(network, settings, crop_size or _crop_size(network, size), seed)
+        _check_inputs(network, training, checked)
+        used = evenly_spaced(range(len(training)), MOST_PAIRS)
+        _describe(settings, options, len(used), thorough, say)
+
+        # Train the network, and record what its weights have seen.
+        efforts = check_efforts(network, size, len(checked), settings.steps)
+        check = DefenseCheck(network, training, checked, size, efforts, seed)
+        header = origin_header(network, settings.original_share)
+        _train(network, training, options, _extension(settings, seed, say), checkpoint, say)
+        header |= tuning_header_of(network, training, used)
+        header["defense"] = METHOD
+        record_origin(network, origin_of(network), **header)
+        if on_trained:
+            on_trained(header)
+        checkpoint.unlink(missing_ok=True)
+
+        result = check.after_training(settings.original_share, held_out > 0, say)
+    if log is None:
+        for warning in result.warnings:
+            logger.warning("Warning: %s", warning)
+    return result
+
+
+# ---- the arguments ---------------------------------------------------------------------------------------------------
+def check_method(method: str | None, checkpoint: str | Path | None) -> None:
+    """Refuse another method than ``alternating``, whether the user has selected it or an unfinished run has used it."""
+    if checkpoint is not None:
+        protect_checkpoint(checkpoint)
+    if method not in (None, METHOD):
+        raise InputError(f"{option_text('method')} must be {METHOD}, got {method!r}; remove the option")
+
+
+def _check_trainable(network: StereoNetwork) -> None:
+    check_network(network)
+    if network._folded_entries:
+        raise folded_error(network, "be trained")
+    if not list(network.parameters()):
+        raise SupError(f"{network_name(network)}: has no weights to train; fine-tune a PyTorch model instead")
+
+
+def _check_numbers(given: dict[str, Any], crop_size: object) -> None:
+    """Validate the settings that the training extension does not validate under the same name."""
+    for name in ("steps", "batch"):
+        if not isinstance(given.get(name, 1), int) or given.get(name, 1) < 1:
+            raise InputError(f"{name} must be a positive integer, got {given[name]!r}")
+    if not given.get("learning_rate", 1) > 0:
+        raise InputError(f"learning_rate must be positive, got {given['learning_rate']!r}")
+    if not 0 <= given.get("clean_share", 0) < 1:
+        raise InputError(f"clean_share must be at least 0 and below 1, got {given['clean_share']!r}")
+    if not isinstance(given.get("epsilons", ()), Sequence):
+        raise InputError(f"epsilons must be a list such as [0.02], got {given['epsilons']!r}")
+    if crop_size is not None:
+        check_crop_size(crop_size)
+
+
+def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:
+    """Return how many of the ``count`` pairs to hold out. A resumed run that trained on all pairs holds out none."""
+    if given is not None:
+        if not isinstance(given, int) or not 0 <= given < count:
+            raise InputError(
+                f"{option_text('held_out')}: {given} must leave some of the {count} pairs to train on; use a number "
+                f"from 0 to {count - 1}"
+            )
+        return given
+    if unfinished_job(checkpoint).get("training", {}).get("pairs") == count:
+        return 0
+    return min(max(1, count // 5), MOST_HELD_OUT, count - 1)
+
+
+def _split(dataset: StereoDataset, held_out: int) -> tuple[StereoDataset, StereoDataset, tuple[int, int]]:
+    """Return the training pairs, the pairs of the check, and the largest size (H, W) that fits into all of them."""
+    training = range(len(dataset) - held_out)
+    checked = range(len(dataset))[-(held_out or MOST_HELD_OUT) :]
+    if type(dataset) is StereoDataset:  # files are read on demand, and can keep their different sizes
+        training_files = StereoDataset(dataset.samples[: training.stop], dataset.image_size)
+        checked_files = StereoDataset(dataset.samples[checked.start :], dataset.image_size)
+        return training_files, checked_files, dataset.image_size or whole_tiles(dataset.samples, (1, 1))
+    checked_pairs, training_pairs = chosen_pairs(dataset, checked, evenly_spaced(training, MOST_PAIRS))
+    assert training_pairs.image_size is not None
+    return training_pairs, checked_pairs, training_pairs.image_size
+
+
+def _crop_size(network: StereoNetwork, image_size: tuple[int, int]) -> tuple[int, int]:
+    """Return the first of the default crop sizes (h, w) that the network accepts, limited to ``image_size``."""
+    sizes = [(min(height, image_size[0]), min(width, image_size[1])) for height, width in CROP_SIZES]
+    # A network with a fixed size would stretch a crop to that size.
+    if declared_attribute(network, "fixed_image_size") is not None:
+        return image_size
+    for size in sizes:
+        gray = torch.full((1, 3, *size), 0.5, device=network.device)
+        with suppress(Exception):  # a user's code can raise any exception type
+            network.predict(gray, gray)
+            return size
+    return image_size
+
+
+def _training_options(
+    network: StereoNetwork, settings: Settings, crop_size: tuple[int, int], seed: int
+) -> TrainingOptions:
+    return TrainingOptions(
+        steps=settings.steps,
+        batch=settings.batch,
+        learning_rate=settings.learning_rate,
+        augmentation=AugmentationOptions((crop_size[0], crop_size[1]), vertical_flip=0, color=0, view_color=0),
+        gradient_clip=1.0,
+        max_target=getattr(network.options, "max_disparity", None),
+        freeze_batch_norm_from=0,  # the batches are too small to estimate new statistics
+        seed=seed,
+        checkpoint_every=min(settings.steps, CHECKPOINT_EVERY),
+        optimizer="soap",
+    )
+
+
+def _extension(settings: Settings, seed: int, say: Log) -> Finetuning:
+    """Build the training extension that perturbs the crops."""
+    return AlternatingFinetuning(
+        settings.epsilons,
+        probability=1 - settings.clean_share,
+        seed=seed,
+        log=say,
+        original_share=settings.original_share,
+    )
+
+
+def _check_inputs(network: StereoNetwork, training: StereoDataset, checked: StereoDataset) -> None:
+    """Report the problems that would make the training useless."""
+    choose_range(network, checked)
+    doubt_guess(network, checked, JUDGED_PAIRS)
+    check_range(network, training)
+    judge_matcher(network, checked)
+    doubt_repetition(network, *checked[0].views(network.device))
+
+
+# ---- the training ----------------------------------------------------------------------------------------------------
+@contextmanager
+def _training_state(network: StereoNetwork, seed: int) -> Iterator[None]:
+    """Enable training within the block, and restore the modes, flags and gradients of the caller afterwards."""
+    modes = {module: module.training for module in network.modules()}
+    flags = [(parameter, parameter.requires_grad, parameter.grad) for parameter in network.parameters()]
+    random_state = forked_random_state(network.device, derived_seed(seed, "defend"))
+    with random_state, torch.inference_mode(False), torch.enable_grad():
+        try:
+            network.eval()
+            if not any(requires_grad for _, requires_grad, _ in flags):
+                network.requires_grad_()  # a class written for inference may have frozen all parameters
+            yield
+        finally:
+            for parameter, requires_grad, gradient in flags:
+                parameter.requires_grad_(requires_grad)
+                parameter.grad = gradient
+            for module, was_training in modes.items():
+                module.training = was_training
+
+
+def _describe(settings: Settings, options: TrainingOptions, pair_count: int, thorough: bool, say: Log) -> None:
+    """Log the settings of a run, in the form in which a user can change them."""
+    height, width = options.augmentation.crop_size or (0, 0)
+    say(f"{pair_count} {'pair' if pair_count == 1 else 'pairs'}, crops of {height}x{width}")
+    words = [option_text(name, getattr(settings, name)) for name in ("steps", "batch", "learning_rate")]
+    as_flags = " ".join(option_text("epsilon", epsilon) for epsilon in settings.epsilons)
+    words.append(advice(python=option_text("epsilons", settings.epsilons), command=as_flags, configuration=""))
+    words.append(option_text("clean_share", settings.clean_share))
+    if thorough:
+        words.append(option_text("thorough", thorough))
+    say(f"Settings: {' '.join(words)}")
+
+
+def _train(
+    network: StereoNetwork,
+    pairs: StereoDataset,
+    options: TrainingOptions,
+    extension: Finetuning,
+    checkpoint: Path,
+    say: Log,
+) -> None:
+    steps = options.length(len(pairs))
+    progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every)
+
+    def report_step(step: int, row: Row) -> None:
+        # Progress lines that include the loss are logged immediately. Including it at the first checkpoint shows the
+        # remaining time early.
+        progress(step, f"loss {row['loss']:.4f}" if step in (options.checkpoint_every, steps) else "")
+
+    train_stereo(
+        network,
+        pairs,
+        options,
+        checkpoint=checkpoint,
+        progress=report_step,
+        extension=extension,
+        on_start=progress.begin,
+    )
