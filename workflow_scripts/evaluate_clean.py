@@ -11,7 +11,6 @@ from supcore.evaluation.input_range_check import doubt_guess
 from supcore.evaluation.per_image_errors import evaluate, write_records
 from supcore.evaluation.predictions import predict_clean
 from supcore.networks.autodetect.conventions import is_gray
-from supcore.networks.base import declared_attribute
 from supcore.networks.spec.architecture import Architecture
 from supcore.reporting.reproduction.published import validation_block
 from supcore.utils.files import write_text
@@ -40,7 +39,7 @@ with job(snakemake) as running:
         doubt_guess(target.network, target.pairs)
 
     # Record the network's input size and color mode, for the protocol description below the tables.
-    fixed_size = declared_attribute(target.network, "fixed_image_size")
+    fixed_size = target.network.fixed_image_size
     is_onnx = Architecture(snakemake.params.network["architecture"]).is_onnx
     running.settings["network_input"] = {
         "size": None if fixed_size is None else [int(side) for side in fixed_size],

@@ -8,7 +8,6 @@ from torch import Tensor
 
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.spec.bare_modules import check_network
 
 Sides = tuple[int, int]
@@ -60,7 +59,7 @@ def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork])
         check_crop_size(crop_size)
     for network in networks:
         check_network(network)
-    if any(declared_attribute(network, "fixed_image_size") is not None for network in networks):
+    if any(network.fixed_image_size is not None for network in networks):
         return None
     return crop_size
 

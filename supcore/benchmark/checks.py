@@ -23,7 +23,6 @@ from supcore.errors import NoGradientError
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, predict, predict_each
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.finite_differences import slope_ratios
 from supcore.utils.runtime.device import forked_random_state, seed_everything
 
@@ -84,7 +83,7 @@ def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
     striped_right = right + right_stripes
     first = predict(_copy(network), striped_left, striped_right, draw=0)
     predict(network, left, right)
-    brightening = 0 if declared_attribute(network, "is_quantized") else GRAY_LEVEL / 100
+    brightening = 0 if network.is_quantized else GRAY_LEVEL / 100
     second = predict(network, striped_left + brightening, striped_right + brightening, draw=1)
     return float((second - first).nan_to_num(0, 0, 0).abs().mean())
 

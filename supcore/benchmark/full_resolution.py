@@ -11,7 +11,6 @@ from supcore.data.dataset import StereoPair, load_pair
 from supcore.errors import sanitized
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.determinism import repeatable_prediction
 
 
@@ -37,7 +36,7 @@ def whole_scene_errors(
             log(f"skipping the evaluation on whole scenes: {reason}")
         return {"whole_clean": None, "whole_attacked": None}
 
-    if declared_attribute(network, "fixed_image_size") is not None:
+    if network.fixed_image_size is not None:
         return left_out("the network accepts only one image size")
     errors = []
     for indices, winner in zip(pairs.folds, winners, strict=True):

@@ -42,7 +42,7 @@ from supcore.evaluation.input_range_check import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute, precision_of
+from supcore.networks.base import precision_of
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of
@@ -318,6 +318,6 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, flo
     if gradients.any():
         numbers["saturation"] = checks.saturation(network, left, right, gradients)
     # At reduced precision, the finite-difference steps would be lost to rounding.
-    if gradients.any() and network.precision == "float32" and not declared_attribute(network, "is_quantized"):
+    if gradients.any() and network.precision == "float32" and not network.is_quantized:
         numbers["evenness"] = batches.attempt(partial(checks.evenness, network, left, right, gradients))
     return numbers, PassCost(of_prediction, of_gradient), batches

@@ -239,11 +239,7 @@ def is_given(name: str) -> bool:
 
 def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
     """Return whether a network requires a fixed image size or sides such as 8n + 1, which rule out whole tiles."""
-    from supcore.networks.base import declared_attribute
-
-    return (
-        declared_attribute(model, "fixed_image_size") is not None or declared_attribute(model, "padding_remainder") != 0
-    )
+    return model.fixed_image_size is not None or model.padding_remainder != 0
 
 
 def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:

@@ -143,7 +143,6 @@ def benchmark(
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
     from supcore.benchmark.run_state import retired_run_note
     from supcore.evaluation.predictions import judge_matcher
-    from supcore.networks.base import declared_attribute
     from supcore.utils.files import check_output, write_json
     from supcore.utils.validation.plausibility import noting_doubts
 
@@ -177,7 +176,7 @@ def benchmark(
             own_pairs = open_folds(network_arguments["cache"], named.root)
     height, width = image_size_of(own_pairs.tested) if own_pairs else IMAGE_SIZE
     for (network, _), model in zip(tested, models, strict=True):
-        smallest_side = declared_attribute(model, "smallest_image_side")
+        smallest_side = model.smallest_image_side
         if min(height, width) < smallest_side:
             raise SupError(
                 f"network {network}: requires a height and width of at least {smallest_side} px, but the pairs are "

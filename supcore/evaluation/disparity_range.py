@@ -5,7 +5,6 @@ from collections.abc import Sequence
 
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -25,9 +24,7 @@ def disparity_limit(network: StereoNetwork) -> float:
 def range_remedy(network: StereoNetwork) -> str:
     """Return advice on disparities beyond the :func:`disparity_limit`, for the end of a warning."""
     learned = _learned(network)
-    if (
-        declared_attribute(network, "fixed_image_size") is not None
-    ):  # smaller images would be resized to the fixed size again
+    if network.fixed_image_size is not None:  # smaller images would be resized to the fixed size again
         return "raise its option max_disparity"
     if learned < math.inf and learned <= _searched(network):
         return "make the images smaller, since its weights were not trained on larger disparities"
@@ -69,7 +66,7 @@ def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[Stereo
 
     # Compute the fraction of each pair's ground truth that exceeds the range.
     count = min(len(pairs), MOST_PAIRS)
-    fixed_size = declared_attribute(network, "fixed_image_size")
+    fixed_size = network.fixed_image_size
     shares = []
     largest = 0.0
     for number in range(count):

@@ -2,10 +2,9 @@
 
 import warnings
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence, Sized
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
-from numbers import Integral
 from typing import Any, ClassVar, Literal
 
 import torch
@@ -19,9 +18,6 @@ from supcore.ops.convolution_kernels import faster_precision
 from supcore.utils.runtime.device import at_least_float32
 from supcore.utils.validation.inputs import IMAGENET_MEAN, PairCheck
 
-# Defaults of the integer and boolean attributes that `declared_attribute` reads. Any other attribute is a (height,
-# width) pair.
-_NUMBERS = {"smallest_image_side": 1, "padding_remainder": 0, "is_quantized": False}
 IMAGENET_STD = (0.229, 0.224, 0.225)
 Precision = Literal["float32", "bfloat16", "auto"]
 Family = Literal["volume", "PatchMatch", "correlation", "iterative", "matching", "classical"]
@@ -196,7 +192,7 @@ class StereoNetwork(nn.Module, ABC):
             left = left.to(self._mean.dtype)
             right = right.to(self._mean.dtype)
 
-        fixed_size = declared_attribute(self, "fixed_image_size")
+        fixed_size = self.fixed_image_size
         if fixed_size is None or tuple(fixed_size) == (height, width):
             return self.__run_padded(left, right, extra_block, **options)
 
@@ -214,10 +210,10 @@ class StereoNetwork(nn.Module, ABC):
             resized[0] = torch.where(nearest == marker, marker, stretch * nearest)
         return resized
 
-    # The double underscore prevents name collisions with methods of existing subclasses.
+    # The double underscore prevents name collisions with the methods of users' subclasses.
     def __check_size(self, height: int, width: int) -> None:
         """Raise an error if the height or width is below :attr:`smallest_image_side`."""
-        side = declared_attribute(self, "smallest_image_side")
+        side = self.smallest_image_side
         if min(height, width) < side:
             raise SupError(
                 f"network {self.architecture or type(self).__name__}: images of {height}x{width} are too small; "
@@ -273,7 +269,7 @@ class StereoNetwork(nn.Module, ABC):
 
     def _pixels_to_add(self, size: int, extra_block: bool) -> int:
         """Return the total padding in pixels for an image height or width."""
-        to_next_multiple = (declared_attribute(self, "padding_remainder") - size) % self.padding_unit
+        to_next_multiple = (self.padding_remainder - size) % self.padding_unit
         if to_next_multiple == 0 and self.pads_full_block and extra_block:
             return self.padding_unit
         return to_next_multiple
@@ -310,18 +306,6 @@ class StereoNetwork(nn.Module, ABC):
         for number, shape in enumerate(other_shapes, start=1):
             if len(shape) != 4 or shape[:2] != (batch, 1):
                 raise SupError(f"{name} returned disparity {number} of {shape} {images}; it must be N×1×H×W")
-
-
-def declared_attribute(network: StereoNetwork, name: str) -> Any:
-    """Return a size or flag attribute of a network, such as ``fixed_image_size``, or its default if it is not set.
-
-    A subclass may predate the attribute and use the same name for another purpose. A value that does not have the
-    documented type is therefore ignored.
-    """
-    value = getattr(network, name)
-    if name in _NUMBERS:
-        return value if isinstance(value, Integral) else _NUMBERS[name]
-    return value if isinstance(value, Sized) and len(value) == 2 else None
 
 
 def precision_of(network: StereoNetwork) -> str:

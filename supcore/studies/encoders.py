@@ -12,7 +12,6 @@ from torch import Tensor, nn
 from supcore.errors import SupError, known_names
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.output_checks import is_of_library
 
 
@@ -103,7 +102,7 @@ class Encoder:
         points = points[:, matches >= 0] + 0.5  # shift to pixel centers
 
         # Account for the network's padding and for resizing to its fixed input size, if it has one.
-        inner_height, inner_width = declared_attribute(self._network, "fixed_image_size") or (height, width)
+        inner_height, inner_width = self._network.fixed_image_size or (height, width)
         left, right, top, bottom = self._network._padding(inner_height, inner_width, extra_block=True)
         points = points * truth.new_tensor([inner_width / width, inner_height / height]) + truth.new_tensor([left, top])
         grid = 2 * points / truth.new_tensor([left + inner_width + right, top + inner_height + bottom]) - 1

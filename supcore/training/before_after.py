@@ -24,7 +24,6 @@ from supcore.errors import NoGradientError, NotFiniteError
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, following, following_tilt
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.spec.advice import option_text
 from supcore.perturbation import StereoPerturbation
 from supcore.training.attacks import TILE_WIDTH, attack_target, tall_sup, window
@@ -160,7 +159,7 @@ class DefenseCheck:
 
         # Tiles and stripes repeat horizontally, so the attacks need only the central part of very wide images.
         height, width = size
-        attacked_size = (height, width if declared_attribute(network, "fixed_image_size") else min(width, MOST_WIDTH))
+        attacked_size = (height, width if network.fixed_image_size else min(width, MOST_WIDTH))
         self._attacked = []
         for index in evenly_spaced(range(len(trained)), scale_by_effort(ATTACKED_PAIRS, efforts.result)):
             self._attacked.append(window(trained[index], attacked_size, (width - attacked_size[1]) // 2))

@@ -21,7 +21,7 @@ from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute, folded_error
+from supcore.networks.base import folded_error
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.networks.output_checks import network_name
@@ -214,7 +214,7 @@ def _crop_size(network: StereoNetwork, image_size: tuple[int, int]) -> tuple[int
     """Return the first of the default crop sizes (h, w) that the network accepts, limited to ``image_size``."""
     sizes = [(min(height, image_size[0]), min(width, image_size[1])) for height, width in CROP_SIZES]
     # A network with a fixed size would stretch a crop to that size.
-    if declared_attribute(network, "fixed_image_size") is not None:
+    if network.fixed_image_size is not None:
         return image_size
     for size in sizes:
         gray = torch.full((1, 3, *size), 0.5, device=network.device)

@@ -17,7 +17,6 @@ from supcore.errors import SupError, file_errors
 from supcore.evaluation.disparity_range import disparity_limit, range_remedy
 from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks.base import declared_attribute
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
 from supcore.utils.runtime.progress import StepProgress
@@ -115,7 +114,7 @@ def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int
         pair = pairs[index]
         matches = matched_points(*(view.permute(1, 2, 0).numpy() for view in (pair.left, pair.right)))
         width = pair.left.shape[2]
-        _, width_of_range = declared_attribute(network, "fixed_image_size") or (0, width)
+        _, width_of_range = network.fixed_image_size or (0, width)
         disparities += list(matches.across[abs(matches.down) < 1] * width_of_range / min(width, WIDEST))
     beyond = sum(disparity > limit for disparity in disparities)
     if beyond > max(_CHANCE_MATCHES, _MOST_BEYOND * len(disparities)):

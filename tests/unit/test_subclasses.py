@@ -1,4 +1,4 @@
-"""Subclasses and options that were written for 0.4.0 work beside what later releases have added."""
+"""Users' subclasses may have options, buffers and weights of any type."""
 
 import json
 import sys
@@ -11,44 +11,10 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from supcore.attack import UniversalAttack
 from supcore.errors import SupError
 from supcore.networks import ExternalNetwork, save_weights
-from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.resume import network_identity
-from tests.toy_network import Toy, build_toy
-
-
-def own_method(self):
-    return "mine"
-
-
-@pytest.mark.parametrize(
-    "members",
-    [
-        dict.fromkeys(("_check_size", "_run_padded", "_check_output"), own_method),
-        dict.fromkeys(("fixed_image_size", "smallest_image_side", "padding_remainder"), own_method),
-        {"fixed_image_size": True, "smallest_image_side": (64, 64), "padding_remainder": None},
-        {"fixed_image_size": (3, 16, 16)},
-    ],
-)
-def test_a_network_keeps_names_that_its_base_class_has_taken_since(members, images):
-    network = type("Mine", (Toy,), members)().eval()
-    assert torch.equal(network.predict(*images), build_toy().predict(*images))
-    assert members.keys().isdisjoint(vars(network))
-
-
-@pytest.mark.parametrize("members", [{"_rule": "mine"}, {"crop_size": (16, 16)}, {"crop_size": property(own_method)}])
-def test_an_attack_keeps_names_that_its_base_class_has_taken_since(members, toy_network, images):
-    tiles = []
-    for kind in (UniversalAttack, type("Mine", (UniversalAttack,), members)):
-        sup = StereoPerturbation((8, 8), (32, 64), 0.02)
-        attack = kind(toy_network, sup, generator=torch.Generator().manual_seed(0))
-        attack.step(*images)
-        tiles.append(sup.left)
-    assert torch.equal(*tiles)
-    assert members.keys().isdisjoint(vars(attack))
-
+from tests.toy_network import build_toy
 
 PROGRAM = """
 import sys, numpy

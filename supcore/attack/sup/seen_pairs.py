@@ -58,29 +58,6 @@ def drawn_pairs(count: int, options: SupOptions) -> list[int]:
     return list(dict.fromkeys(chain.from_iterable(ordered_batches(count, options))))
 
 
-def seen_pairs(
-    samples: Sequence[StereoSample],
-    options: SupOptions,
-    start: str | Path | None = None,
-    validation: Sequence[StereoSample] = (),
-) -> dict[str, list[str]]:
-    """Return the header entry of an optimized SUP: the hashes of the first 1000 pairs that it was optimized on.
-
-    Args:
-        samples: all training pairs. The optimization may have used only some of them.
-        options: the options of the optimization.
-        start: the file of the SUP that the optimization started from. The pairs of that SUP come first.
-        validation: the validation pairs. They are included if they were used to select among initializations.
-    """
-    hashes = [pair_hash(samples[index]) for index in drawn_pairs(len(samples), options)[:MOST]]
-    if options.selects_on_validation:
-        hashes = [*map(pair_hash, validation[:MOST]), *hashes]
-    if start:
-        _, start_header = read_tensors(start)
-        hashes = [*start_header.get(HEADER, []), *hashes]
-    return {HEADER: list(dict.fromkeys(hashes))[:MOST]}
-
-
 def searched_pairs_header(samples: Sequence[StereoSample]) -> dict[str, list[str]]:
     """Return the header entry of a stripe SUP: the hashes of the pairs that the search used."""
     return {HEADER: [pair_hash(sample) for sample in samples]}

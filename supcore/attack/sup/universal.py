@@ -85,8 +85,6 @@ class UniversalAttack:
         0.02
     """
 
-    crop_size: tuple[int, int] | None = None
-
     def __init__(
         self,
         network: StereoNetwork | Sequence[StereoNetwork],
@@ -117,8 +115,7 @@ class UniversalAttack:
         self.step_rule = step_rule
         self.momentum = momentum
         self.goal = goal
-        if crop_size is not None:
-            self.crop_size = usable_crop_size(crop_size, self.networks)
+        self.crop_size = usable_crop_size(crop_size, self.networks)
         self.velocity = torch.zeros(2, 3, *perturbation.size, device=perturbation.left.device)
         self.clipped_fraction = 0.0
         self._check_pair = PairCheck()
@@ -154,10 +151,8 @@ class UniversalAttack:
         rule = self._rule_of_next_step()
 
         # Treat each crop as a whole image: the tiles start at its top left corner, as they do for every image.
-        # Read `crop_size` from the instance only, ignoring a class attribute or property that a subclass defines.
-        crop_size = vars(self).get("crop_size")
-        if isinstance(crop_size, Sequence):
-            crop = RandomCrops(left.shape, tuple(crop_size), sup.size, self.generator)
+        if self.crop_size is not None:
+            crop = RandomCrops(left.shape, self.crop_size, sup.size, self.generator)
             left = crop(left)
             right = crop(right)
             target = None if target is None else crop(target)

@@ -17,7 +17,7 @@ from supcore.networks.autodetect.conventions import RANGES, InputConvention, Out
 from supcore.networks.autodetect.inputs import FREE_SIZE, Input
 from supcore.networks.autodetect.probing import MOST_ERROR, RIVAL, SAME_OUTPUT, UNRELATED_ERROR, KnownPair, known_pairs
 from supcore.networks.backward import operations
-from supcore.networks.base import StereoNetwork, declared_attribute
+from supcore.networks.base import StereoNetwork
 from supcore.networks.custom.environment import place_of
 from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.output_checks import network_name
@@ -243,7 +243,7 @@ def check_declarations(network: StereoNetwork) -> None:
         return network._estimate_normalized(left, right, extra_block=True, finest_only=False)
 
     code = ProbedCode(network_name(network), estimate, network.device)
-    pair, _ = known_pairs(tuple(declared_attribute(network, "fixed_image_size") or FREE_SIZE))
+    pair, _ = known_pairs(tuple(network.fixed_image_size or FREE_SIZE))
     input_convention = InputConvention("inputs", "0..1")
     declared = [(view - network._mean.cpu()) / network._std.cpu() for view in (pair.left, pair.right)]
     # Ignore errors: real failures recur on the user's own pairs, and a nested supcore network rejects other ranges.

@@ -84,12 +84,8 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
             return False
         return shortcut is None or (is_plain(shortcut) and shortcut.shape == (batch, self.out_channels, *size))
 
-    def frozen_for(self, input: Tensor) -> FrozenConvolution | None:
-        """Return this layer's cached ``FrozenConvolution``, or None if the kernels do not apply to the input."""
-        return self._frozen_with(input, None) if kernels_apply(input) else None
-
     def _frozen_with(self, input: Tensor, norm: Any) -> FrozenConvolution | None:
-        """Like :meth:`frozen_for`, but also fold an optional batch norm into the convolution."""
+        """Return the cached ``FrozenConvolution`` with an optional batch norm folded in; None if no kernel applies."""
         weight, bias = self.weight, self.bias
         if not (self.is_accelerated and is_plain(weight) and is_plain(input) and self.padding_mode == "zeros"):
             return None

@@ -9,7 +9,7 @@ import torch
 from supcore.attack.options import Goal, SupOptions, multistart_rounds
 from supcore.attack.sup.frequencies import BandLimitedAttack, shift_vertical_frequencies
 from supcore.attack.sup.optimization import optimize_sup
-from supcore.attack.sup.seen_pairs import pair_hash, seen_pairs
+from supcore.attack.sup.seen_pairs import pair_hash
 from supcore.attack.sup.two_stages import smooth_d1
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
@@ -198,5 +198,5 @@ def test_it_needs_gradients_and_validation_pairs_which_count_as_seen(run, pairs)
         run(Masked().eval())
     with pytest.raises(SupError, match="multistart needs validation pairs"):
         run(build_toy(), validation=StereoDataset([]))
-    training, validation = (each.samples for each in pairs)
-    assert pair_hash(validation[0]) in seen_pairs(training, OPTIONS, None, validation)["seen_pairs"]
+    sup, _ = run(build_toy())
+    assert pair_hash(pairs[1].samples[0]) in sup._header["seen_pairs"]
