@@ -4,7 +4,7 @@
 # gray values, has no gradients and is attacked by plain stripes. Takes minutes on a laptop.
 # config/overlays/real/frames.yaml adds real KITTI and FlyingThings3D frames, if they are on disk.
 
-mode: as_published  # PSMNet's up-sampling as the authors' code executes it, align_corners False
+mode: corrected
 seed: 0
 device: cpu
 threads: 1

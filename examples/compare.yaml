@@ -3,7 +3,7 @@
 # Set the KITTI 2015 folder below. The pretrained weights are downloaded from their authors.
 # Add -n to the command to list the jobs and the expected run time. After the run, open results/index.html.
 
-mode: as_published  # `corrected` runs each network as it was trained, even where the paper's code does not
+mode: corrected  # runs each network as it was trained; to check the paper's numbers, use `as_published`
 device: cpu  # or `cuda`
 threads: 1  # per job, such as 4; jobs run in parallel on all cores
 # precision: auto  # optimizes SUPs in bfloat16 where that is faster; errors are always measured in float32

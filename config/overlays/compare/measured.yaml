@@ -1,6 +1,8 @@
 # The template of `supcore init compare`, adapted to the weights and frames that were available to us.
 #   snakemake --cores all --config experiment=compare
 
+mode: as_published  # for the comparison with the paper's numbers
+
 datasets:
   kitti2015:
     root: data/real_frames/kitti2015
@@ -27,5 +29,6 @@ networks:
   rtstereonet: {weights: kitti15}
 
 sups:
+  steps: 144  # the stored SUPs were not continued
   epsilons: [0.02, 0.01, 0.005, 0.002]
   epsilon_seeds: {0.02: [0, 1, 2], 0.01: [0, 1, 2], 0.005: [0, 1, 2]}

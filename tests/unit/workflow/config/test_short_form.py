@@ -34,9 +34,9 @@ def test_the_words_of_the_command_line_become_the_long_form(entry, label, long_f
 
 
 def test_options_override_those_of_the_release_as_on_the_command_line():
-    plan = planned(merged([TEMPLATE], networks={"psmnet": {"options": {"align_corners": True}}}))
-    assert plan.network_options("psmnet", "kitti15") == {"align_corners": True}
-    assert plan.network_options("aanet", "kitti15") == {"align_corners": False}
+    plan = planned(merged([TEMPLATE], networks={"psmnet": {"options": {"align_corners": False}}}))
+    assert plan.network_options("psmnet", "kitti15") == {"align_corners": False}
+    assert plan.network_options("aanet", "kitti15") == {"align_corners": True}  # as it was trained
 
 
 @pytest.mark.parametrize("file", ["config/config.yaml", "config/paper.yaml", "config/claims.yaml"])
