@@ -83,9 +83,9 @@ class ReferencePairs:
         errors = []
         for index in range(len(self)):
             left, right, references = self[index]
-            views = sup(left, right)
+            left, right = sup(left, right)
             for network, reference in zip(self._networks, references.split(1, dim=1), strict=True):
-                disparity = repeatable_prediction(network, *views, **network._foreign.search_options)
+                disparity = repeatable_prediction(network, left, right, 0, **network._foreign.search_options)
                 errors.append(float(d1_error(disparity, reference)))
         return sum(errors) / len(errors)
 
