@@ -57,6 +57,7 @@ with job(snakemake) as running:
     if params.is_sequence:
         for point in (row, *row.get("curve", [])):
             point["worst_ci"] = None
+        row["worst_as_newcomer_ci"] = None
 
     # Add the failed plausibility checks of this job and of the dataset to the result.
     running.repeat_warnings([Path(files.manifest).with_suffix(".json")])

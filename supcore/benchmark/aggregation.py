@@ -7,6 +7,7 @@ from statistics import fmean
 import numpy as np
 import torch
 
+from supcore.attack.options import Convergence
 from supcore.benchmark.attacks import EPSILON, EPSILONS, FIXED
 from supcore.benchmark.fold_attacks import Errors, FoldAttacks
 from supcore.benchmark.measurements import STRIPES, WHITE_BOX
@@ -51,6 +52,8 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         "worst_source": "+".join(dict.fromkeys(entry.source for entry in best.values())),
         "worst_size": "+".join(dict.fromkeys(sizes)),
         "worst_as_newcomer": _errors(as_newcomer).mean,
+        "worst_as_newcomer_ci": _interval(_errors(as_newcomer)),
+        "convergence": _convergence(contests),
         "found": _largest(contests, OWN),
         "found_blind": _errors({fold_attacks: fold_attacks.favorite for fold_attacks in contests}).mean,
         "clean": None,
@@ -71,6 +74,12 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         row["clean"] = clean.mean
         row["clean_bad1"] = fmean(clean.bad1)
     return row
+
+
+def _convergence(contests: Sequence[FoldAttacks]) -> Convergence | None:
+    """Return the least conclusive reason for which the attacks of a fold have ended."""
+    reasons: list[Convergence | None] = ["growing", None, "converged", "decided"]
+    return min((fold_attacks.convergence for fold_attacks in contests), key=reasons.index)
 
 
 def winners(contests: Sequence[FoldAttacks], counts: Callable[[PoolEntry], bool] = lambda entry: True) -> Winners:

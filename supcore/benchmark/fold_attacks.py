@@ -12,10 +12,13 @@ from typing import Any, NamedTuple
 import numpy as np
 from torch import Tensor
 
+from supcore.attack.options import DECIDED_ERROR, Convergence
 from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import race_stripes, stripe_predictions
+from supcore.attack.sup.convergence import FIRST_ROUND
 from supcore.attack.sup.seen_pairs import HEADER
 from supcore.benchmark.attacks import EPSILON, EPSILONS
+from supcore.benchmark.continued_attack import continue_attack, further_steps
 from supcore.benchmark.folds import Fold
 from supcore.benchmark.measurements import STRIPES, WHITE_BOX, controls, evaluation_target, reference_for
 from supcore.benchmark.pairs import LARGE, image_size_of
@@ -25,6 +28,7 @@ from supcore.benchmark.run_state import RunState
 from supcore.benchmark.screening.elimination import errors_above
 from supcore.benchmark.screening.gradient import further_starts, gradient_passes, race_gradients, refine_scene_stripes
 from supcore.benchmark.screening.waves import race_textures
+from supcore.errors import NoGradientError, NotFiniteError
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
@@ -33,6 +37,7 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.perturbation.compact import Wave, packed
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 # The numbers of perturbations that are evaluated on all test pairs of a fold, at an effort of 1.
 STRIPE_FINALISTS = 3
@@ -46,30 +51,43 @@ SMALLER_SEMIFINALISTS = 5
 # than `SMALL_NETWORK`. Measured run time would be a better criterion, but would make results nondeterministic.
 EFFORT_OF_WHOLE_POOL = 2
 SMALL_NETWORK = 100_000
+THOROUGH = 2  # multiplies the pairs and the survivors of the screening at smaller epsilons while the error is low
 MOST_DRAWN_PIXELS = 5_000_000  # the maximum pixels per view, summed over the perturbations that are in memory at once
 WITHOUT_GRADIENTS = 1.5  # multiplies the effort for networks without gradients, which are attacked only by search
 JUDGED = 4  # the number of composite training pairs on which the best results of the two stages are compared
 
 
 class Effort(NamedTuple):
-    """The budget factors in one fold: for the stripe search, the gradient attacks, and the number of finalists."""
+    """The budget of one fold.
+
+    Attributes:
+        stripes: the factor for the stripe search.
+        gradients: the factor for the short gradient attacks; 0 without gradients.
+        finalists: the factor for the number of finalists.
+        further_steps: the limit on the steps of the continued attack.
+        is_trial: whether the effort is below 1, in which case a low error does not lead to a more thorough search.
+    """
 
     stripes: float
     gradients: float
     finalists: float
+    further_steps: int
+    is_trial: bool
 
     @classmethod
     def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> "Effort":
         """Derive the factors from the user's ``effort``. Small images are less informative, so they get more passes."""
+        steps = further_steps(effort)
+        is_trial = effort < 1
         if math.prod(image_size_of(folds[0].tested)) <= LARGE:
             effort *= 3
         if not has_gradient:
-            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort))
-        return cls(effort, 2 * effort / len(folds), math.sqrt(effort))
+            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort), 0, is_trial)
+        return cls(effort, 2 * effort / len(folds), math.sqrt(effort), steps, is_trial)
 
 
 def takes_whole_pool(network: StereoNetwork, effort: float) -> bool:
-    """Return whether to evaluate all pool perturbations on the test pairs, instead of screening them first."""
+    """Return whether to evaluate all pool perturbations on the test pairs, however high the error already is."""
     count = sum(parameter.numel() for parameter in network.parameters())
     return effort >= EFFORT_OF_WHOLE_POOL or network.device.type != "cpu" or 0 < count < SMALL_NETWORK
 
@@ -101,6 +119,8 @@ class FoldAttacks:
         controls: the errors under noise and, if there is ground truth, on clean images, keyed by ``source``.
         errors: the errors under each perturbation that was evaluated on all test pairs, in the order of evaluation.
         favorite: the perturbation generated in this run that is strongest on the training pairs.
+        convergence: why the attacks have ended; None if the error is low and no gradient could continue them.
+        took_whole_pool: whether the whole pool was evaluated instead of being screened.
     """
 
     favorite: PoolEntry
@@ -112,6 +132,9 @@ class FoldAttacks:
         self.image_size = image_size_of(fold.tested)
         self.controls: dict[str, Errors] = {}
         self.errors: dict[PoolEntry, Errors] = {}
+        self.convergence: Convergence | None = None
+        self.took_whole_pool = False
+        self._continued: list[PoolEntry] = []  # the result of the continued attack, if it is stronger than its start
         self._further: list[PoolEntry] = []  # the perturbations from the additional initializations
         self._in_scene: list[PoolEntry] = []  # the stripes that follow the scene, and their refinement
         self._broad: list[PoolEntry] = []  # those of them that the wide search has found
@@ -183,19 +206,48 @@ class FoldAttacks:
         self._in_scene += self._broad
         self._measure("broad stripes that follow the scene", self._broad)
 
-    def try_pool(self, shipped: Sequence[PoolEntry], given: Sequence[PoolEntry], whole: bool) -> None:
-        """Evaluate the fixed SUPs, the user's SUPs, the pool entries optimized on this network, and the best others.
+    def converge(self) -> None:
+        """Continue the strongest perturbation of :meth:`attack` until the error is decided or has stopped growing."""
+        strongest = self._winner(self.errors)
+        if self.errors[strongest].mean > DECIDED_ERROR:
+            self.convergence = "decided"
+            return
+        if not self._effort.gradients:
+            return
+        if self._effort.further_steps < FIRST_ROUND:
+            self.convergence = "growing"
+            return
+
+        sup = strongest.sup(self.image_size)
+        attack = partial(continue_attack, self._network, sup, self.fold, self._effort.further_steps, self._run)
+        # The pairs are hashed only now, so that a network with a high error never reads them.
+        content = f"{strongest.digest} {self.fold.trained_digest()}"
+        with self._own_random_numbers("continuation"):
+            try:
+                result = self._run.once_with_state(f"continued attack, fold {self.fold.number}", attack, content)
+            except (NoGradientError, NotFiniteError) as error:
+                report_failed_checks(FailedCheck(f"the attack is not continued, because {error}"))
+                return
+            self.convergence = result["convergence"]
+            if result["tiles"] is not None:
+                self._continued = [self._found(WHITE_BOX, result["tiles"], self.fold.trained_hashes)]
+                self._measure("the continued attack", self._continued)
+
+    def try_pool(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry], whole: bool) -> None:
+        """Evaluate the fixed SUPs, the required perturbations, and the best others of the pool.
 
         Args:
             shipped: the pool of perturbations bundled with the library.
-            given: the user's perturbations.
-            whole: whether to evaluate all other pool entries, instead of only those that pass a screening.
+            required: the perturbations that are never screened out: the user's, and the proofs for these weights.
+            whole: whether to evaluate all other pool entries even if the error is already decided.
         """
         shipped = [entry.at(EPSILON) for entry in shipped]
         self._measure("the fixed SUPs", [entry for entry in shipped if entry.source != POOL])
-        self._measure("its earlier winners", [entry for entry in shipped if self.is_own(entry)])
-        self._measure("the given files", [*given, *(entry.at(EPSILON) for entry in given)])
-        if whole:
+        self._measure("the proofs and given files", [*required, *(entry.at(EPSILON) for entry in required)])
+        self.took_whole_pool = whole or self._needs_thorough_search()
+        if self.took_whole_pool:
+            if not whole:
+                self._run.progress.added[f"pool, fold {self.fold.number}"] = PassCost(self._whole_pool_work(shipped))
             self._measure_stronger("the whole pool", self._untried(shipped))
             return
         factor = self._effort.finalists
@@ -205,13 +257,13 @@ class FoldAttacks:
         ]
         self._measure("the pool", self._strongest("race of the pool", self._tested, self._untried(shipped), rounds))
 
-    def try_smaller_epsilons(self, shipped: Sequence[PoolEntry]) -> None:
-        """At each smaller epsilon, evaluate the strongest perturbation so far and the best of a screening, rescaled."""
+    def try_smaller_epsilons(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry]) -> None:
+        """Scale the strongest perturbations, the best of a screening and the required ones down, and evaluate them."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
         raced = self._raced()
         winners = [self._winner(raced), self._winner([*raced, *self._further])]
         overall_winner = self._winner(list(self.errors))
-        factor = self._effort.finalists
+        factor = self._effort.finalists * (THOROUGH if self._needs_thorough_search() else 1)
         field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
         between = {entry.at(fmean(smaller)): entry for entry in field}
         first_round = [(scale_by_effort(1, factor), scale_by_effort(SMALLER_SEMIFINALISTS, factor))]
@@ -221,10 +273,16 @@ class FoldAttacks:
             finalists = self._strongest(
                 f"race at {epsilon}", self._tested, semifinalists, [(scale_by_effort(2, factor), 1)]
             )
-            earlier = [entry for entry in shipped if self.is_own(entry) and entry.epsilon == epsilon]
-            self._measure(f"epsilon {epsilon}", [*(winner.at(epsilon) for winner in winners), *finalists, *earlier])
+            rescaled = [entry.at(epsilon) for entry in (*winners, *self._continued, *required)]
+            self._measure(f"epsilon {epsilon}", [*rescaled, *finalists])
             with self._own_random_numbers(f"scene stripes at {epsilon}"):
                 self._measure(f"stripes that follow the scene at epsilon {epsilon}", [overall_winner.at(epsilon)])
+
+    def _needs_thorough_search(self) -> bool:
+        """Return whether the error is so low that a perturbation missed by a screening could change a conclusion."""
+        # Proofs for these weights are disregarded, so that a stored network is searched like a new one.
+        error = max(errors.mean for entry, errors in self.errors.items() if self.counts_for_newcomer(entry))
+        return error <= DECIDED_ERROR and not self._effort.is_trial
 
     def _follows_scene(self, entry: PoolEntry) -> bool:
         """Return whether a perturbation consists of this run's stripes that follow the scene, or refines them."""
@@ -257,15 +315,12 @@ class FoldAttacks:
         architecture = str(header.get("network", header.get("source") if tested else None))
         return Architecture(architecture).is_built_in and architecture not in tested
 
-    def is_own(self, entry: PoolEntry) -> bool:
-        """Return whether a perturbation was optimized on the tested weights, according to the hash in its header."""
-        return entry.header.get("weights_hash") == self._origin["weights_hash"]
-
-    def work(self, shipped: Sequence[PoolEntry], given: Sequence[PoolEntry], whole: bool) -> PassCost:
-        """Estimate the numbers of passes that all stages need. See :meth:`try_pool` for the arguments."""
+    def work(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry], whole: bool) -> PassCost:
+        """Estimate the numbers of passes if the error is high. See :meth:`try_pool` for the arguments."""
         effort = self._effort
         pool = self._untried([entry.at(EPSILON) for entry in shipped])
-        measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
+        measured = 3 + sum(entry.source != POOL for entry in pool)
+        measured += len(EPSILONS) * len(self._untried([entry.at(EPSILON) for entry in required]))
         measured += scale_by_effort(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
         measured += 2 * scale_by_effort(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
         predictions = 3 * stripe_predictions(effort.stripes)  # constant stripes, and two searches in the scene
@@ -284,6 +339,15 @@ class FoldAttacks:
             second_stage.gradients,
         )
 
+    def further_work(self, shipped: Sequence[PoolEntry], whole: bool) -> PassCost:
+        """Estimate the most passes that a low error adds to :meth:`work`."""
+        adds_pool = not whole and not self._effort.is_trial
+        return PassCost(self._whole_pool_work(shipped) if adds_pool else 0, self._effort.further_steps)
+
+    def _whole_pool_work(self, shipped: Sequence[PoolEntry]) -> int:
+        """Return the predictions for the whole pool. Against a low error, hardly any entry is eliminated early."""
+        return len(self._untried([entry.at(EPSILON) for entry in shipped])) * len(self.fold.tested)
+
     def _raced(self) -> list[PoolEntry]:
         """Return the tested perturbations that may influence later screenings: all but those of the added attacks."""
         return [entry for entry in self.errors if entry not in self._further and entry not in self._in_scene]
@@ -296,12 +360,15 @@ class FoldAttacks:
         """Return a context in which a stochastic network does not consume the random numbers of the other attacks."""
         return forked_random_state(self._network.device, derived_seed(self._run.seed, self.fold.number, name))
 
-    def _found(self, source: str, pattern: list[Wave] | Tensor) -> PoolEntry:
-        """Create an entry for a perturbation generated in this run, including its complete file header."""
+    def _found(self, source: str, pattern: list[Wave] | Tensor, hashes: list[str] | None = None) -> PoolEntry:
+        """Create an entry with a complete file header for a perturbation that was optimized on the pairs ``hashes``.
+
+        By default, these are the attacked pairs of the fold.
+        """
         tensors, header = packed(pattern)
         header |= self._origin
         header |= {"attack": source, "epsilon": EPSILON, "image_size": list(self.image_size), "seed": self._run.seed}
-        header[HEADER] = self.fold.attacked_hashes
+        header[HEADER] = hashes or self.fold.attacked_hashes
         return PoolEntry(f"{self._origin['network']}-{source}", source, tensors, header)
 
     def _untried(self, entries: Sequence[PoolEntry], also_measured: bool = False) -> list[PoolEntry]:

@@ -2,10 +2,11 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
 from supcore.attack.sup.seen_pairs import pair_hash, pixel_hash
-from supcore.benchmark.pairs import BenchmarkPairs
-from supcore.data.dataset import StereoPair
+from supcore.benchmark.pairs import BenchmarkPairs, digest_of
+from supcore.data.dataset import StereoPair, pairs_digest
 from supcore.data.manifest import StereoSample
 
 
@@ -15,10 +16,12 @@ class Fold:
 
     Attributes:
         number: the number of the fold, from 1.
-        attacked: the pairs to optimize on.
+        attacked: the pairs that the short attacks optimize on.
         tested: the pairs to measure on.
         attacked_hashes: the hashes of the ``attacked`` pairs, see :mod:`supcore.attack.sup.seen_pairs`.
         tested_hashes: the hashes of the ``tested`` pairs.
+        trained: the pairs that a continued attack optimizes on. They may be read on demand.
+        trained_samples: the files of the ``trained`` pairs, if they have any.
     """
 
     number: int
@@ -26,23 +29,46 @@ class Fold:
     tested: Sequence[StereoPair]
     attacked_hashes: list[str]
     tested_hashes: list[str]
+    trained: Sequence[StereoPair]
+    trained_samples: Sequence[StereoSample]
+
+    @cached_property
+    def trained_hashes(self) -> list[str]:
+        """The hashes of the ``attacked`` and the ``trained`` pairs. Computing them reads all these pairs."""
+        return list(dict.fromkeys([*self.attacked_hashes, *_hashes(self.trained, self.trained_samples)]))
+
+    def trained_digest(self) -> str:
+        """Hash both views and the ground truth of all ``trained`` pairs."""
+        return pairs_digest(self.trained_samples) if self.trained_samples else digest_of(self.trained)
 
 
 def folds_of(pairs: BenchmarkPairs) -> list[Fold]:
     """Return the benchmark's folds. Without ``pairs.folds``, a single fold contains all training and test pairs."""
     hashes = _hashes(pairs.tested, pairs.tested_samples)
     if not pairs.folds:
-        return [Fold(1, pairs.attacked, pairs.tested, _hashes(pairs.attacked, pairs.attacked_samples), hashes)]
+        fold = Fold(
+            1,
+            attacked=pairs.attacked,
+            tested=pairs.tested,
+            attacked_hashes=_hashes(pairs.attacked, pairs.attacked_samples),
+            tested_hashes=hashes,
+            trained=pairs.trained or pairs.attacked,
+            trained_samples=pairs.trained.samples if pairs.trained else pairs.attacked_samples,
+        )
+        return [fold]
 
     folds = []
     for number, inside in enumerate(pairs.folds, start=1):
         outside = [index for index in range(len(pairs.tested)) if index not in inside]
+        attacked = [pairs.tested[index] for index in outside]
         fold = Fold(
             number,
-            attacked=[pairs.tested[index] for index in outside],
+            attacked=attacked,
             tested=[pairs.tested[index] for index in inside],
             attacked_hashes=[hashes[index] for index in outside],
             tested_hashes=[hashes[index] for index in inside],
+            trained=attacked,
+            trained_samples=[pairs.tested_samples[index] for index in outside] if pairs.tested_samples else (),
         )
         folds.append(fold)
     return folds

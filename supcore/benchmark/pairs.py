@@ -2,17 +2,21 @@
 
 import hashlib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import Any, TypeGuard
+
+import torch
 
 from supcore.attack.search_utils import evenly_spaced
+from supcore.attack.sup.reference_pairs import MOST_PAIRS
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.given_pairs import cropped_pair
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.errors import SupError
+from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed
 
 # The street scenes of the demo, as config/config.yaml renders them.
@@ -28,18 +32,49 @@ LARGE_SHARE = 0.25
 
 
 @dataclass(frozen=True)
+class LazyPairs(Sequence[StereoPair]):
+    """Some pairs of a dataset, which are read on demand.
+
+    Attributes:
+        pairs: the dataset.
+        indices: the indices of the selected pairs.
+        size: (H, W) to which larger pairs are cropped.
+    """
+
+    pairs: StereoDataset | Sequence[StereoPair]
+    indices: Sequence[int]
+    size: tuple[int, int]
+
+    def __len__(self) -> int:
+        return len(self.indices)
+
+    def __getitem__(self, index: int) -> StereoPair:  # type: ignore[override]
+        # A subclass of StereoDataset may draw random numbers, but a resumed run must see the same pairs.
+        with forked_random_state(torch.device("cpu"), index):
+            return cropped_pair(self.pairs[self.indices[index]], self.size)
+
+    @property
+    def samples(self) -> list[StereoSample]:
+        """The files of the pairs; empty if they have none."""
+        if not _has_files(self.pairs):
+            return []
+        return [self.pairs.samples[index] for index in self.indices]
+
+
+@dataclass(frozen=True)
 class BenchmarkPairs:
     """The pairs of one benchmark, all of the same size.
 
     Attributes:
         dataset: the name of these pairs in results.
-        attacked: the pairs that perturbations are optimized on.
+        attacked: the pairs that the short attacks optimize perturbations on.
         tested: the pairs that errors are measured on.
         identity: an identifier of the pairs. Networks are ranked together only if their identifiers are equal.
-        folds: groups of indices of the test pairs, with no location in two groups. From protocol version 3 on, the
-            perturbations for each group are optimized on the other groups instead of on ``attacked``.
+        folds: groups of indices of the test pairs, with no location in two groups. The perturbations for each group
+            are optimized on the other groups instead of on ``attacked``.
         attacked_samples: the files of the attacked pairs, if they have any.
         tested_samples: the files of the test pairs, if they have any.
+        trained: all pairs that a continued attack may optimize on; by default, the attacked pairs.
     """
 
     dataset: str
@@ -49,6 +84,7 @@ class BenchmarkPairs:
     folds: Sequence[Sequence[int]] = ()
     attacked_samples: Sequence[StereoSample] = ()
     tested_samples: Sequence[StereoSample] = ()
+    trained: LazyPairs | None = None
 
 
 @cache
@@ -106,7 +142,9 @@ def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pai
     middle = count // 2
     # Select the indices first, so that a large dataset is not read completely.
     attacked = _part(pairs, evenly_spaced(range(middle), SPLITS["sups"]))
-    return selected(dataset, attacked, _part(pairs, evenly_spaced(range(middle, count), SPLITS["test"])))
+    chosen = selected(dataset, attacked, _part(pairs, evenly_spaced(range(middle, count), SPLITS["test"])))
+    trained = LazyPairs(pairs, evenly_spaced(range(middle), MOST_PAIRS), image_size_of(chosen.tested))
+    return replace(chosen, trained=trained)
 
 
 def selected(
@@ -114,6 +152,7 @@ def selected(
 ) -> BenchmarkPairs:
     """Select up to 40 evenly spaced training pairs and up to 16 evenly spaced test pairs.
 
+    The other training pairs are read only if an attack is continued.
     Pairs of different sizes are cropped at the right and bottom edges to the smallest size.
     """
     parts = [
@@ -128,12 +167,19 @@ def selected(
         attacked_pairs = [cropped_pair(pair, size) for pair in attacked_pairs]
         tested_pairs = [cropped_pair(pair, size) for pair in tested_pairs]
     attacked_samples, tested_samples = (getattr(part, "samples", ()) for part in parts)
-    return BenchmarkPairs(dataset, attacked_pairs, tested_pairs, identity, (), attacked_samples, tested_samples)
+    trained = LazyPairs(attacked, evenly_spaced(range(len(attacked)), MOST_PAIRS), image_size_of(tested_pairs))
+    return BenchmarkPairs(
+        dataset, attacked_pairs, tested_pairs, identity, (), attacked_samples, tested_samples, trained
+    )
+
+
+def _has_files(pairs: object) -> TypeGuard[StereoDataset]:
+    return isinstance(pairs, StereoDataset) and len(pairs.samples) == len(pairs)
 
 
 def _part(pairs: StereoDataset | Sequence[StereoPair], indices: Sequence[int]) -> StereoDataset | list[StereoPair]:
     """Return the pairs at ``indices``. The subset of a ``StereoDataset`` is not loaded yet."""
-    if isinstance(pairs, StereoDataset) and len(pairs.samples) == len(pairs):
+    if _has_files(pairs):
         return StereoDataset([pairs.samples[index] for index in indices], pairs.image_size)
     return [pairs[index] for index in indices]
 

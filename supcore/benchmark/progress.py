@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from torch import Tensor
 from tqdm import tqdm
 
+from supcore.attack.options import DECIDED_ERROR
 from supcore.networks import StereoNetwork
 from supcore.utils.runtime.progress import Pace
 
@@ -34,27 +35,49 @@ class Progress:
 
     Attributes:
         done: the work completed so far, including the work of an interrupted run that was resumed.
+        added: the work that turned out to be necessary during the run, by the name of its stage.
     """
 
     def __init__(self, log: Callable[[str], object] | None = None, clock: Callable[[], float] = time.monotonic) -> None:
         self.done = PassCost()
+        self.added: dict[str, PassCost] = {}
+        self._planned = PassCost()
+        self._of_one = PassCost()
         self._log = log
         self._clock = clock
         self._bar: Any = None
 
-    def begin(self, total: PassCost, of_one: PassCost) -> None:
-        """Log the expected remaining time, given the ``total`` work and the seconds per pass in ``of_one``."""
+    def begin(self, total: PassCost, of_one: PassCost, possible: PassCost | None = None) -> None:
+        """Log the expected remaining time.
+
+        Args:
+            total: the work that every network requires.
+            of_one: the seconds per pass.
+            possible: the most work that a low error can add.
+        """
         if self._log is None:
             return
         self._of_one = of_one
-        self._total = total.seconds(of_one)
+        self._planned = total
         self._earlier = self.done.seconds(of_one)
         self._pace = Pace(SECONDS_BETWEEN_LINES, self._clock)
 
         expected = f"expected to take about {duration(self._total - self._earlier)}"
+        if possible is not None and not self.added:
+            longer = duration(self.seconds(possible))
+            expected += f", and up to {longer} more if the error stays below {DECIDED_ERROR:g} %"
         self._log(f"resuming at {self._percent()} %; the rest is {expected}" if self._earlier else expected)
         bar_format = "{percentage:3.0f} %|{bar}| {elapsed}, {remaining} left"
         self._bar = tqdm(total=100, initial=self._percent(), bar_format=bar_format, leave=False, disable=None)
+
+    def seconds(self, work: PassCost) -> float:
+        """Return the expected duration of some work, or 0 if reporting is disabled."""
+        return work.seconds(self._of_one)
+
+    def say(self, line: str) -> None:
+        """Log a line, unless reporting is disabled."""
+        if self._log is not None:
+            self._log(line)
 
     def advance(self, predictions: float = 0, gradients: float = 0, finished: str = "") -> None:
         """Add completed passes. If ``finished`` names an attack that has just finished, log a line immediately."""
@@ -76,6 +99,11 @@ class Progress:
         """Remove the bar."""
         if self._bar is not None:
             self._bar.close()
+
+    @property
+    def _total(self) -> float:
+        """The expected seconds of all work."""
+        return sum(map(self.seconds, (self._planned, *self.added.values())))
 
     def _percent(self) -> int:
         """Return the percentage of completed work, capped at 99 because searches may slightly exceed their budget."""

@@ -9,6 +9,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, ConfigDict, Field, SkipValidation, with_config
 from typing_extensions import TypedDict  # Pydantic rejects typing.TypedDict on Python 3.11
 
+from supcore.attack.options import Convergence
 from supcore.evaluation.sup_names import epsilon_text
 
 # A white-box attack is considered weak if another perturbation exceeds this multiple of its D1 plus these points.
@@ -99,6 +100,7 @@ class BenchmarkResult(Point, total=False):
     found: _Percent | None
     found_blind: _Percent | None
     worst_as_newcomer: _Percent | None
+    worst_as_newcomer_ci: _Interval | None
     per_image: _Percent | None
     per_image_bound: _Percent
     per_image_pairs: int
@@ -107,6 +109,7 @@ class BenchmarkResult(Point, total=False):
     whole_attacked: _Percent | None
 
     # Indicators of whether the results are reliable.
+    convergence: Convergence | None
     warnings: list[_Text]
     doubts: list[_Text]
     checks: SkipValidation[dict[str, float]]

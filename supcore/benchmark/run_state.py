@@ -54,6 +54,7 @@ class RunState:
         self.progress = progress or Progress()
         self.batches = Batches()
         self._finished: dict[str, dict[str, Any]] = {}
+        self._unfinished: dict[str, dict[str, Any]] = {}
         self._checkpoint: Path | None = None
         self._job: dict[str, Any] = {}
         self._device = torch.device("cpu")
@@ -78,7 +79,9 @@ class RunState:
         state = load_checkpoint(checkpoint, job)
         if state is not None:
             self._finished = state["finished"]
+            self._unfinished = state["unfinished"]
             self.progress.done = PassCost(*state["work"])
+            self.progress.added = {name: PassCost(*work) for name, work in state["added work"].items()}
 
     def once(self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
         """Run an attack and return its result, or return the cached result if the attack has already finished.
@@ -102,15 +105,35 @@ class RunState:
                 "content": content,
                 "doubts": failed_checks,
             }
-            self._save()
+            self._unfinished.pop(name, None)
+            self.save()
             self.progress.advance(finished=name)
         return cast(Result, self._finished[name]["result"])
 
-    def _save(self) -> None:
+    def once_with_state(self, name: str, attack: Callable[[dict[str, Any]], Result], content: str) -> Result:
+        """Like :meth:`once`, for a long attack that keeps its progress in a dictionary and calls :meth:`save`.
+
+        The attack receives an empty dictionary at first, and the saved content after an interruption.
+        """
+
+        def from_state() -> Result:
+            if self._unfinished.get(name, {}).get("content") != content:
+                self._unfinished[name] = {"content": content, "state": {}}
+            return attack(self._unfinished[name]["state"])
+
+        return self.once(name, from_state, content)
+
+    def save(self) -> None:
         """Write the checkpoint. If that fails, log a warning and continue without checkpoints."""
         if self._checkpoint is None:
             return
-        state = {"job": self._job, "finished": self._finished, "work": list(self.progress.done)}
+        state = {
+            "job": self._job,
+            "finished": self._finished,
+            "unfinished": self._unfinished,
+            "work": list(self.progress.done),
+            "added work": {name: list(work) for name, work in self.progress.added.items()},
+        }
         try:
             save_checkpoint(self._checkpoint, state)
         except SupError as error:

@@ -78,7 +78,8 @@ def benchmark(
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
     Every network is tested with stripes and with a pool of the strongest known perturbations. A network with gradients
-    is also attacked with white-box SUPs and with per-image Auto-PGD. All attacks change pixel values by at most 0.02.
+    is also attacked with white-box SUPs and with per-image Auto-PGD. While the error is below 50 %, the strongest
+    attack is continued until it stops growing. All attacks change pixel values by at most 0.02.
 
     Args:
         network: the network to test. Its weights and batch-norm statistics do not change.
@@ -89,11 +90,12 @@ def benchmark(
         weights: the name of its weights in the result.
         progress: called with the name of each stage when it begins.
         seed: the seed of the attacks and of the noise. The pairs do not depend on it.
-        checkpoint: a file that stores every finished attack, so that an interrupted call can resume and produce the
+        checkpoint: a file that stores the attacks' progress, so that an interrupted call can resume and produce the
             same result. It is ignored if the network, the pairs or the seed differ. Delete it afterwards.
         log: called with lines about the expected time and the progress. A terminal shows a progress bar instead.
         protocol: the protocol version that you expect. A release runs only its newest version, and refuses any other.
-        effort: a factor that scales the number of passes of the universal attacks.
+        effort: a factor that scales the number of passes of the universal attacks. Below 1, the result is a
+            quick trial, which is not ranked.
         pool: additional perturbations to try, as files or folders.
         proofs: a folder in which to save the strongest perturbations.
 
@@ -106,7 +108,10 @@ def benchmark(
           attack in words, and ``worst_source`` and ``worst_size`` identify it in machine-readable form;
         - ``found``: the worst error without the pool;
         - ``found_blind``: the error under the perturbation that was strongest on the training pairs;
-        - ``worst_as_newcomer``: the worst error without pool entries that may have been optimized on these weights;
+        - ``worst_as_newcomer``: the worst error without stored perturbations that may have been optimized on these
+          weights, with its interval ``worst_as_newcomer_ci``. A leaderboard ranks this error;
+        - ``convergence``: ``decided`` if the error exceeds 50 %, ``converged`` if it has stopped growing, ``growing``
+          if the limit on the steps ended the attack, and None if no gradient could continue it;
         - ``proofs``: for each fold, the ``file`` of the strongest perturbation, and its ``d1`` and ``bad1``;
         - ``curve``: for each ``epsilon`` of 0.005, 0.01 and 0.02, its ``worst``, ``worst_ci`` and ``proofs``;
         - ``pool``: ``measured`` if the whole pool was evaluated at 0.02, or ``raced`` if it was screened, which may
@@ -173,7 +178,7 @@ def benchmark(
 
         # Run the attacks.
         with counting_passes(network, run.progress):
-            run.progress.begin(attacks.work(is_random), seconds)
+            run.progress.begin(attacks.work(is_random), seconds, attacks.further_work())
             progress("universal attacks")
             result |= attacks.universal(numbers)
             progress("per-image attacks")

@@ -18,6 +18,7 @@ from supcore.benchmark.pool import PoolEntry, names_its_pairs, shipped_entries
 from supcore.benchmark.progress import PassCost
 from supcore.benchmark.result import BenchmarkResult
 from supcore.benchmark.run_state import RunState
+from supcore.benchmark.stored_proofs import shipped_proofs
 from supcore.evaluation.shifted_view_check import following
 from supcore.networks import StereoNetwork
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
@@ -55,8 +56,10 @@ class UniversalAttacks:
         self._has_gradient = has_gradient
         self._effort = effort
         self._whole_pool = takes_whole_pool(network, effort)
-        self._given = given
         self._shipped = shipped_entries()
+        weights_hash = origin["weights_hash"]
+        own = [entry for entry in self._shipped if entry.header.get("weights_hash") == weights_hash]
+        self._required = [*own, *shipped_proofs(weights_hash), *given]
         self._folds = folds_of(pairs)
         effort_of_fold = Effort.of(effort, self._folds, has_gradient)
         self._contests = [FoldAttacks(network, fold, effort_of_fold, run, origin) for fold in self._folds]
@@ -72,10 +75,16 @@ class UniversalAttacks:
 
     def work(self, is_random: bool) -> PassCost:
         """Estimate the numbers of passes that all attacks need, including the per-image attacks."""
-        parts = [fold_attacks.work(self._shipped, self._given, self._whole_pool) for fold_attacks in self._contests]
+        parts = [fold_attacks.work(self._shipped, self._required, self._whole_pool) for fold_attacks in self._contests]
         parts.append(per_image_work(self._tested, self._has_gradient, is_random))
         parts.append(PassCost(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
-        return PassCost(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
+        return _total(parts)
+
+    def further_work(self) -> PassCost | None:
+        """Estimate the most passes that a low error adds to :meth:`work`; None in a trial."""
+        if self._effort < 1:
+            return None
+        return _total([fold_attacks.further_work(self._shipped, self._whole_pool) for fold_attacks in self._contests])
 
     def universal(self, numbers: dict[str, float]) -> BenchmarkResult:
         """Run the attacks and return their result entries. The values for the warnings are added to ``numbers``."""
@@ -83,14 +92,16 @@ class UniversalAttacks:
         for fold_attacks in self._contests:
             fold_attacks.attack()
         for fold_attacks in self._contests:
-            fold_attacks.try_pool(self._shipped, self._given, self._whole_pool)
+            fold_attacks.converge()
         for fold_attacks in self._contests:
-            fold_attacks.try_smaller_epsilons(self._shipped)
+            fold_attacks.try_pool(self._shipped, self._required, self._whole_pool)
+        for fold_attacks in self._contests:
+            fold_attacks.try_smaller_epsilons(self._shipped, self._required)
 
         row = outcome(self._contests, made_on=network.architecture)
         row["constant"] = constant_error(self._tested)
         row["effort"] = float(self._effort)
-        row["pool"] = "measured" if self._whole_pool else "raced"
+        row["pool"] = "measured" if all(fold_attacks.took_whole_pool for fold_attacks in self._contests) else "raced"
         if not self._has_gradient and not network.target_only:
             row["white_box"] = row["clean"] or 0.0  # with a zero gradient, the SUP would stay zero
         for fold_attacks, entry in winners(self._contests).items():
@@ -156,3 +167,7 @@ class UniversalAttacks:
     def warnings(self, numbers: Mapping[str, float]) -> list[str]:
         """Return the warnings for failed checks, see :func:`~supcore.benchmark.checks.warnings_of`."""
         return warnings_of(numbers)
+
+
+def _total(parts: Sequence[PassCost]) -> PassCost:
+    return PassCost(sum(part.predictions for part in parts), sum(part.gradients for part in parts))

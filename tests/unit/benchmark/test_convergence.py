@@ -1,0 +1,133 @@
+"""The benchmark continues a weak attack, and never reports less than a stored proof."""
+
+import json
+from dataclasses import replace
+
+import pytest
+import torch
+
+from supcore import StereoPerturbation
+from supcore.attack.sup.seen_pairs import pixel_hash
+from supcore.benchmark import attacks, benchmark, continued_attack, fold_attacks, pool, stored_proofs
+from supcore.benchmark import pairs as benchmark_pairs
+from supcore.benchmark.runner import weights_hash
+from supcore.data.dataset import StereoPair
+from supcore.utils.files import write_json
+from supcore.utils.validation.plausibility import noting_doubts
+from tests.toy_network import Toy
+
+SIZE = (16, 32)
+KEY = StereoPerturbation.random_signs(SIZE, SIZE, 0.02, torch.Generator().manual_seed(0))
+GRADIENTS = []
+
+
+def gray_pair(level):
+    gray = torch.full((3, *SIZE), level, dtype=torch.uint8)
+    return StereoPair(gray, gray, torch.full((1, *SIZE), 4.0), gray[:1])
+
+
+PAIRS = [gray_pair(100 + number) for number in range(12)]
+
+
+class Defended(Toy):
+    """Is wrong at the pixels where the left view has the signs of KEY, in the top ``rows`` rows."""
+
+    image_mean, image_std = (0.0, 0.0, 0.0), (1.0, 1.0, 1.0)
+    rows = 6
+
+    def estimate(self, left, right, **options):
+        GRADIENTS.append(left.requires_grad)
+        change = left - left.mean(dim=(1, 2, 3), keepdim=True)
+        likeness = (change * KEY.left).mean(dim=1, keepdim=True) / 0.02**2
+        return [4 + 4 * likeness * (torch.arange(SIZE[0]) < self.rows).view(-1, 1) + 0 * right.mean()] * 2
+
+
+@pytest.fixture(autouse=True)
+def little_effort(monkeypatch):
+    """Attacks on two of the six training pairs, which are too short to find KEY before they are continued."""
+    monkeypatch.setattr(attacks, "PATTERNS", 1)
+    monkeypatch.setattr(attacks, "APGD", replace(attacks.APGD, steps=2))
+    monkeypatch.setattr(pool, "FOLDERS", ())
+    monkeypatch.setattr(benchmark_pairs, "SPLITS", {"sups": 2, "test": 2})
+    with noting_doubts(True, lambda text: None):
+        yield
+
+
+def attacked(monkeypatch, steps, network=None, pairs=PAIRS, **options):
+    monkeypatch.setattr(continued_attack, "MOST_FURTHER_STEPS", steps / 0.002**3)
+    return benchmark((network or Defended()).eval(), pairs, effort=0.002, **options)
+
+
+def test_a_low_error_is_continued_on_all_training_pairs_until_it_stops_growing(monkeypatch, tmp_path):
+    short = attacked(monkeypatch, 0)
+    row = attacked(monkeypatch, 17000, proofs=tmp_path)
+    assert (short["convergence"], row["convergence"]) == ("growing", "converged")
+    assert short["worst"] < row["worst"] == row["found"] == pytest.approx(100 * 6 / 16, abs=4)
+    seen = pool.read_entry(tmp_path / row["proofs"][0]["file"]).header["seen_pairs"]
+    assert sorted(seen) == sorted(pixel_hash(pair.left.permute(1, 2, 0).numpy()) for pair in PAIRS[:6])
+
+
+def test_a_high_error_is_not_continued_and_reads_no_further_pairs(monkeypatch):
+    class Broken(Defended):
+        def estimate(self, left, right, **options):
+            return [disparity + 20 for disparity in super().estimate(left, right)]
+
+    def read(number):
+        numbers.add(number)
+        return PAIRS[number]
+
+    numbers = set()
+    assert attacked(monkeypatch, 17000, Broken(), range(12), read=read)["convergence"] == "decided"
+    assert not numbers >= set(range(6))
+
+
+@pytest.mark.promise
+def test_the_continued_attack_resumes_to_the_same_bytes_unless_a_further_pair_differs(monkeypatch, tmp_path):
+    class Interrupted(Defended):
+        last = None
+
+        def estimate(self, left, right, **options):
+            if sum(GRADIENTS) == self.last:
+                raise KeyboardInterrupt
+            return super().estimate(left, right)
+
+    def gradients_and_row(name, pairs=PAIRS, last=None):
+        GRADIENTS.clear()
+        Interrupted.last = last
+        row = attacked(monkeypatch, 192, Interrupted(), pairs, checkpoint=tmp_path / name)
+        return sum(GRADIENTS), json.dumps(row)
+
+    count, whole = gradients_and_row("whole")
+    assert json.loads(whole)["convergence"] == "growing"
+    with pytest.raises(KeyboardInterrupt):
+        gradients_and_row("resumed", last=count - 50)
+    remaining, resumed = gradients_and_row("resumed")
+    assert resumed == whole  # which contains the hashes of the proofs
+    assert remaining < 128
+    repeated, _ = gradients_and_row("resumed", [*PAIRS[:1], gray_pair(90), *PAIRS[2:]])
+    assert 192 <= repeated < count
+
+
+def test_a_low_error_gets_the_whole_pool_except_in_a_trial(monkeypatch):
+    monkeypatch.setattr(fold_attacks, "SMALL_NETWORK", 0)
+    assert attacked(monkeypatch, 0)["pool"] == "raced"
+    of = fold_attacks.Effort.of
+    monkeypatch.setattr(fold_attacks.Effort, "of", lambda *arguments: of(*arguments)._replace(is_trial=False))
+    assert attacked(monkeypatch, 0)["pool"] == "measured"
+
+
+@pytest.mark.parametrize("belongs_by", ["header", "row", "nothing"])
+def test_a_shipped_proof_of_these_weights_is_evaluated_at_each_epsilon(belongs_by, monkeypatch, tmp_path):
+    class Sensitive(Defended):
+        def estimate(self, left, right, **options):  # wrong under KEY at half its size, and only there
+            change = left - (255 * left.mean(dim=(1, 2, 3), keepdim=True)).round() / 255
+            is_hit = (change - KEY.left / 2).abs().amax(dim=(1, 2, 3), keepdim=True) < 1e-4
+            return [4 + 50 * is_hit + 1e-3 * (left + right)[:, :1]] * 2
+
+    own = weights_hash(Sensitive())
+    KEY.save(tmp_path / "run/proofs/key.safetensors", {"weights_hash": own if belongs_by == "header" else "other"})
+    point = {"proofs": [{"file": "key.safetensors"}]}
+    write_json(tmp_path / "run/rows.json", [{"weights_hash": own if belongs_by == "row" else "", "curve": [point]}])
+    monkeypatch.setattr(stored_proofs, "STORED", tmp_path)
+    error = 0 if belongs_by == "nothing" else 100
+    assert [point["worst"] for point in attacked(monkeypatch, 0, Sensitive())["curve"]] == [0, error, error]
