@@ -3,6 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
+from supcore.attack.options import STILL_GROWING
 from supcore.benchmark import benchmark
 from supcore.benchmark.open_data import in_folds, is_open_data
 from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
@@ -66,3 +67,5 @@ with job(snakemake) as running:
     write_json(snakemake.output.row, row)
     for warning in row["warnings"]:
         running.warn(f"{wildcards.network} on {wildcards.dataset}: {warning}")
+    if row["convergence"] == "growing":
+        running.warn(f"{wildcards.network} on {wildcards.dataset}: {STILL_GROWING}")

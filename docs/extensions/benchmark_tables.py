@@ -8,12 +8,15 @@ from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore.benchmark.network_names import matcher_name
 from supcore.benchmark.result import BenchmarkResult
 from supcore.reporting.leaderboards.row import (
+    STANDINGS,
     caveats,
     curve_cells,
     error_cells,
     has_seen_the_data,
     in_words,
     pool_cell,
+    ranked_cells,
+    ranked_error,
     standing,
     worst_cell,
 )
@@ -57,10 +60,11 @@ def ranking(name: str) -> str:
     # A merged row has the lowest effort of all training runs. The table reports that of the run whose errors it shows.
     efforts = {run["command"]: run["effort"] for run in runs}
     printed = []
-    for row in sorted(rows, key=lambda row: (standing(row), row["worst"])):
+    for row in sorted(rows, key=lambda row: (STANDINGS.index(standing(row)), ranked_error(row)[0])):
         cells: dict[str, str | None] = {"network": matcher_name(row), **error_cells(row, ["clean"])}
         cells |= curve_cells(row, rows, "ε = {}")
         cells["ε = 0.02"] = worst_cell(row)
+        cells |= ranked_cells(row, rows)
         if any("whole_clean" in other for other in rows):
             cells |= error_cells(row, ["whole_clean", "whole_attacked"])
         cells["effort"] = f"{efforts[row['command']]:g}"

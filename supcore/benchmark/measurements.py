@@ -3,11 +3,13 @@
 from collections.abc import Sequence
 
 import pandas as pd
+import torch
 
 from supcore.attack.batch_size import Batches
 from supcore.attack.search_utils import evenly_spaced
 from supcore.benchmark import attacks
 from supcore.benchmark.attacks import EPSILON, TILE
+from supcore.benchmark.clean_sample import sample_of
 from supcore.benchmark.pairs import image_size_of, scale_by_image_size
 from supcore.benchmark.progress import PassCost
 from supcore.benchmark.run_state import RunState
@@ -19,6 +21,7 @@ from supcore.evaluation.predictions import Target
 from supcore.evaluation.sup_names import epsilon_text, size_text
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
+from supcore.networks.determinism import repeatable_prediction
 
 # Values of `source`, in addition to the names of the networks that the fixed SUPs were optimized on.
 WHITE_BOX = "white_box"
@@ -36,6 +39,12 @@ def controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) -> 
     size = size_text(attacks.zero_sup(TILE, pairs).size, image_size)
     random_signs = noise(seed=seed, image_size=image_size, size=size, epsilon=epsilon, sup_seed=0)
     return [Condition(CLEAN), Condition(NOISE, size, epsilon, perturb=universal(random_signs.to(network.device)))]
+
+
+def clean_sample(network: StereoNetwork, pairs: Sequence[StereoPair]) -> str:
+    """Return a sample of the clean predictions, see :mod:`supcore.benchmark.clean_sample`."""
+    maps = [repeatable_prediction(network, *pair.views(network.device), as_evaluated=True).cpu() for pair in pairs]
+    return sample_of(torch.cat(maps).float().numpy())
 
 
 def errors_under_single_attacks(

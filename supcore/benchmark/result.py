@@ -10,6 +10,7 @@ from pydantic import BeforeValidator, ConfigDict, Field, SkipValidation, with_co
 from typing_extensions import TypedDict  # Pydantic rejects typing.TypedDict on Python 3.11
 
 from supcore.attack.options import Convergence
+from supcore.benchmark.clean_sample import CHARACTERS
 from supcore.evaluation.sup_names import epsilon_text
 
 # A white-box attack is considered weak if another perturbation exceeds this multiple of its D1 plus these points.
@@ -20,6 +21,7 @@ _Percent = Annotated[float, Field(ge=0, le=100, strict=True, allow_inf_nan=False
 _Interval = Annotated[list[_Percent], Field(min_length=2, max_length=2)]
 _Text = Annotated[str, BeforeValidator(str)]
 _Epsilon = Annotated[str, BeforeValidator(lambda epsilon: epsilon_text(float(epsilon)))]
+_Sample = Annotated[str, Field(min_length=CHARACTERS, max_length=CHARACTERS, pattern="^[A-Za-z0-9+/]+$")]
 _KEEP_UNKNOWN_KEYS = ConfigDict(extra="allow")  # preserve the keys that users or later releases add to a row
 
 
@@ -91,6 +93,7 @@ class BenchmarkResult(Point, total=False):
     # Additional error measurements.
     clean: _Percent | None
     clean_bad1: _Percent | None
+    clean_sample: _Sample
     constant: _Percent | None
     noise: _Percent | None
     white_box: _Percent | None
@@ -115,8 +118,8 @@ class BenchmarkResult(Point, total=False):
     checks: SkipValidation[dict[str, float]]
 
     # Entries that the leaderboard adds.
-    rank: SkipValidation[int]
-    last_rank: SkipValidation[int]
+    rank: SkipValidation[int | None]
+    last_rank: SkipValidation[int | None]
     n_seeds: int
     worst_lowest: _Percent
     trainings: dict[str, _Percent]

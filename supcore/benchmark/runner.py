@@ -20,6 +20,7 @@ from supcore.benchmark.full_resolution import whole_scene_errors
 from supcore.benchmark.measurements import (
     APGD,
     STRIPES,
+    clean_sample,
     errors_under_longer_attack,
     errors_under_single_attacks,
     reference_for,
@@ -101,7 +102,7 @@ def benchmark(
 
     Returns:
         A dictionary of plain values, as ``supcore benchmark`` writes it. Errors are D1 in percent against ground truth,
-        or against the clean prediction if there is no ground truth (``reference``).
+        or against the clean prediction if there is no ground truth (``reference``). Such a result is not ranked.
 
         - ``worst``: the largest error under any universal perturbation that was tried, which is a lower bound on the
           worst case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` describes the
@@ -118,6 +119,8 @@ def benchmark(
           miss its strongest perturbation;
         - ``constant``: the error of the best constant disparity map;
         - ``clean`` and ``noise``: the errors without a perturbation (None without ground truth), and under noise;
+        - ``clean_sample``: only without ground truth, some clean disparities in encoded form. From these, a leaderboard
+          states how much the clean predictions of its networks differ;
         - ``white_box``: the largest error under a white-box SUP; None for a network without gradients;
         - ``transfer``: the mean error under the SUPs optimized on other networks;
         - ``waves``: the error under the strongest universal stripes;
@@ -185,6 +188,8 @@ def benchmark(
             by_pair = _per_image(network, chosen, numbers, is_random, run)
             result["per_image"] = float(by_pair.mean())
             result |= attacks.beside_per_image(dict(zip(by_pair.index, by_pair, strict=True)))
+        if result["reference"] == "clean":
+            result["clean_sample"] = clean_sample(network, chosen.tested)
         if chosen.identity == OPEN_DATA:
             progress("whole scenes")
             result |= whole_scene_errors(network, chosen, attacks._winners(), log)

@@ -21,7 +21,7 @@ def shipped_proofs(weights_hash: str) -> list[PoolEntry]:
         for result in folder.parent.glob("*.json"):
             content = read_json(result)
             rows = content if isinstance(content, list) else [content]
-            listed |= proof_names(row for row in rows if row.get("weights_hash") == weights_hash)
+            listed |= _proof_names(row for row in rows if row.get("weights_hash") == weights_hash)
 
     entries = []
     for folder in folders:
@@ -31,7 +31,14 @@ def shipped_proofs(weights_hash: str) -> list[PoolEntry]:
     return entries
 
 
-def proof_names(rows: Iterable[BenchmarkResult]) -> set[str]:
+def proofs_of(rows: Iterable[BenchmarkResult], folder: Path, weights_hash: str, pairs: str) -> list[Path]:
+    """Return the files in a folder that the results for these weights and this identifier of pairs list as proofs."""
+    of_weights = [row for row in rows if row.get("weights_hash") == weights_hash]
+    names = _proof_names(row for row in of_weights if row["conditions"].get("pairs") == pairs)
+    return [file for file in sorted(folder.glob("*.safetensors")) if file.name in names]
+
+
+def _proof_names(rows: Iterable[BenchmarkResult]) -> set[str]:
     """Return the file names of the worst-case perturbations of these results, at all epsilons."""
     names = set()
     for row in rows:

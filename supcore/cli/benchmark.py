@@ -40,8 +40,6 @@ from supcore.networks.spec.architecture import Architecture
 if TYPE_CHECKING:
     from supcore.benchmark.result import BenchmarkResult
 
-_PROOFS = "proofs"  # the folder for saved worst-case perturbations, next to the result file
-
 
 @click.command(
     epilog=examples(
@@ -93,9 +91,8 @@ _PROOFS = "proofs"  # the folder for saved worst-case perturbations, next to the
     type=click.FloatRange(0, min_open=True),
     default=1,
     show_default=True,
-    help="Factor that scales the computational budget of the universal attacks. Results with an effort below 1 are "
-    "not ranked. With 2 or more, every perturbation in the pool is evaluated on the test pairs, instead of being "
-    "screened with a single prediction first.",
+    help="Factor that scales the computational budget of the universal attacks. Below 1, the run is a quick "
+    "trial, which is not ranked.",
 )
 @click.option(
     "--protocol",
@@ -121,7 +118,8 @@ def benchmark(
     """Measure the robustness of a network or a defense.
 
     The network is attacked with stripe patterns, white-box SUPs, a pool of the strongest known perturbations, and
-    per-image Auto-PGD. The worst error under any universal perturbation is reported for epsilon 0.005, 0.01 and 0.02.
+    per-image Auto-PGD. While the error is below 50 %, the strongest attack is continued until it stops growing, which
+    takes much longer. The worst error under any universal perturbation is reported for epsilon 0.005, 0.01 and 0.02.
     Each worst error is a lower bound, because a stronger attack may exist. With -o, the perturbations that caused these
     errors are saved in proofs/, so that `supcore evaluate` can confirm the errors. A warning is printed if the network
     may appear more robust than it is, for example because it masks its gradients or guesses depth instead of matching
@@ -131,18 +129,22 @@ def benchmark(
     networks. With --open-data, it is tested on ETH3D and compared with pretrained networks. In that case, its errors on
     the whole scenes at their original size are also measured.
 
-    Your own pairs, or the pairs of a --dataset, are split in half. Perturbations are optimized on up to 40 pairs spread
-    over the first half, and errors are measured on up to 16 pairs spread over the second half. Without ground truth,
-    errors are measured against the network's prediction for the clean pair.
+    Your own pairs, or the pairs of a --dataset, are split in half. Perturbations are optimized on the first half, and
+    errors are measured on up to 16 pairs spread over the second half. Without ground truth, errors are measured against
+    the network's prediction for the clean pair, and the result is not ranked. For several networks or sets of weights,
+    the output then states how much their clean predictions differ.
 
-    If the command is interrupted, rerun it to resume after the last completed attack. Use `supcore leaderboard` to
-    merge the results of several seeds or training runs.
+    If the command is interrupted, rerun it to resume. Use `supcore leaderboard` to merge the results of several seeds
+    or training runs.
     """
     from supcore.benchmark import benchmark as verdict_on
     from supcore.benchmark.open_data import open_folds, trained_on
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
     from supcore.benchmark.run_state import retired_run_note
+    from supcore.benchmark.runner import weights_hash
+    from supcore.benchmark.stored_proofs import PROOFS, proofs_of
     from supcore.evaluation.predictions import judge_matcher
+    from supcore.reporting.leaderboards.merging import read_leaderboard
     from supcore.utils.files import check_output, write_json
     from supcore.utils.validation.plausibility import noting_doubts
 
@@ -154,9 +156,13 @@ def benchmark(
             "--trained-on: applies only to the public leaderboard; add --open-data, or remove --trained-on."
         )
     proofs = None
+    replaced = []  # the results in the output file, below which the new results must not fall
     if output and not is_streaming():
-        proofs = output.parent / _PROOFS
+        proofs = output.parent / PROOFS
         check_output(proofs / "sup.safetensors")
+        if output.is_file():
+            with suppress(SupError):
+                replaced = read_leaderboard(output)
 
     # Load and check all networks before testing any. Failed plausibility checks are collected per network.
     tested = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
@@ -188,7 +194,7 @@ def benchmark(
             judge_matcher(model, pairs.tested)
 
     # Benchmark each network.
-    test = partial(verdict_on, seed=seed, effort=effort, pool=pool, proofs=proofs)
+    test = partial(verdict_on, seed=seed, effort=effort, proofs=proofs)
     checkpoints = _checkpoints(output, len(models), protocol)
     for retired in LAST_RELEASES:
         for checkpoint in filter(os.path.isfile, _checkpoints(output, len(models), retired)):
@@ -200,8 +206,13 @@ def benchmark(
         has_other_weights = any(other == network and file != weights for other, file in tested)
         name = f"{network} ({weights or 'no weights'})" if has_other_weights else network
         say = partial(_say, name)
+        files = list(pool)
+        if replaced and proofs:
+            files += proofs_of(replaced, proofs, weights_hash(model), pairs.identity)
         with continuable(checkpoints[0]):
-            result = test(model, pairs, name=name, weights=weights, progress=say, checkpoint=checkpoint, log=say)
+            result = test(
+                model, pairs, name=name, weights=weights, pool=files, progress=say, checkpoint=checkpoint, log=say
+            )
         if doubts or doubts_of_pairs:
             result["doubts"] = [*doubts, *doubts_of_pairs, *result.get("doubts", [])]
         if weights and Architecture(network).is_onnx:  # the path of a downloaded file differs between machines
@@ -222,7 +233,7 @@ def benchmark(
             checkpoint.unlink()
 
     measured = pluralize(len(pairs.tested), "pair")
-    attacked = f"{len(pairs.attacked)} others"
+    attacked = f"up to {len(pairs.trained or pairs.attacked)} others"
     if open_data:
         measured = f"{len(pairs.tested)} scenes of ETH3D"
         attacked = "the other fold"
@@ -253,7 +264,8 @@ def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
     """Print the result table with its caveats and warnings. ``pairs`` describes the test pairs for the title."""
     from supcore.reporting.leaderboards.benchmark_table import for_terminal, printed, stored_rows
     from supcore.reporting.leaderboards.full_resolution import cost_caveat, whole_scene_notes
-    from supcore.reporting.leaderboards.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
+    from supcore.reporting.leaderboards.rank_notes import rank_notes
+    from supcore.reporting.leaderboards.row import NEW_TRAINING, in_words, pool_caveat, reservations, smallest_in_words
 
     has_truth = results[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
@@ -272,19 +284,17 @@ def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
         click.echo("The worst error includes the pool of known perturbations. The column 'found' excludes the pool.")
     for note in whole_scene_notes(results):
         click.echo(note)
-    if not has_truth:
-        click.echo("\nWithout ground truth (--disparity), a network that is always wrong may look robust.")
+    for note in rank_notes([*results, *others], lambda row: row["target"]):
+        click.echo(note)
     for result in results:
         click.echo(f"\n{result['target']}: tested by {worded(result['tested_by'])}.")
         if result.get("worst_on_per_image_pairs") is not None:
             per_image = f"per-image attacks reach a D1 of {result['per_image']:.1f}"
             universal = f"the strongest universal perturbation reaches {result['worst_on_per_image_pairs']:.1f}"
             click.echo(f"On a subset of {pluralize(result['per_image_pairs'], 'pair')}, {per_image}, and {universal}.")
-        if result.get("pool") == "raced":
-            click.echo(
-                "The pool was only screened (raced), so its strongest perturbation may have been missed. Use --effort "
-                "2 to evaluate the whole pool."
-            )
+        if not result["warnings"]:
+            for reservation in reservations(result):
+                click.echo(f"Not ranked: {reservation}")
         for caveat in filter(None, [cost_caveat(result, [*results, *others]), pool_caveat(result)]):
             click.echo(caveat)
         if "made_by" in result:

@@ -86,14 +86,16 @@ def test_files_open_whole(release):
 @pytest.mark.parametrize(
     "release", [pytest.param("b26a94f2", marks=pytest.mark.slow), *in_ci("9171a4e5")], indirect=True
 )
-def test_an_interrupted_benchmark_resumes(release):
-    """Its checkpoint names the class of a user's module."""
+def test_an_interrupted_benchmark_of_an_earlier_protocol_is_kept(release):
+    (checkpoint,) = Path().glob(".row.json*")
+    content = checkpoint.read_bytes()
     given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
     given += ["--option", "values=per_image", "--option", "bgr=false"]
-    benchmark = run("benchmark", *given, "--effort", 0.1, "-o", "row.json")
+    benchmark = run("benchmark", *given, "--effort", 0.002, "-o", "row.json")
     assert benchmark.exit_code == 0, benchmark.output
-    assert "finished: Auto-PGD" in benchmark.output
-    assert "finished: gradients" not in benchmark.output
+    assert "unfinished run of protocol 3; finish it with supcore 0.13.0" in benchmark.output
+    assert checkpoint.read_bytes() == content
+    assert read_checkpoint(checkpoint)["finished"]
 
 
 @pytest.mark.parametrize("release", ["b26a94f2", "9171a4e5"], indirect=True)

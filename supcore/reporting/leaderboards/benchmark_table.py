@@ -17,13 +17,17 @@ from supcore.reporting.leaderboards.full_resolution import (
 )
 from supcore.reporting.leaderboards.row import (
     HEADINGS,
+    STANDINGS,
     BenchmarkResult,
     caveats,
     curve_cells,
     error_cells,
     fitted,
+    is_same_test,
     per_image_bound,
     pool_cell,
+    ranked_cells,
+    ranked_error,
     standing,
     worst_cell,
 )
@@ -31,8 +35,8 @@ from supcore.reporting.leaderboards.training_runs import merge_runs, training_ce
 from supcore.utils.files import read_json
 from supcore.utils.files.package_files import shipped_file
 
-# Stored results: the demo's networks on street scenes, and pretrained networks on KITTI and on the open datasets. They
-# must be regenerated for each new benchmark version; reference_results/README.md lists the commands.
+# Stored results: the demo's networks on street scenes, and pretrained networks on KITTI and on the open datasets. Each
+# row records the command that measures it again, which a new version of the protocol requires for a rank.
 STORED = "resources/benchmark_verdicts.json"
 STORED_ON_KITTI = "reference_results/benchmark/kitti2015.json"
 STORED_ON_OPEN_DATA = "reference_results/benchmark/open_data.json"
@@ -62,18 +66,18 @@ _DISPENSABLE = (
 
 
 def stored_rows(verdict: BenchmarkResult) -> list[BenchmarkResult]:
-    """Return the stored results that were measured under the same conditions as ``verdict``, with runs merged."""
+    """Return the stored results that were measured on the same pairs as ``verdict``, with runs merged."""
     rows = []
     for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA):
-        rows += [row for row in read_json(shipped_file(file)) if row["conditions"] == verdict["conditions"]]
+        rows += [row for row in read_json(shipped_file(file)) if is_same_test(row, verdict)]
     return list(merge_runs({"stored": rows})["stored"])
 
 
 def printed(verdicts: Sequence[BenchmarkResult], others: Sequence[BenchmarkResult] = ()) -> pd.DataFrame:
     """Return a display table with one row per network, most robust first. Errors are D1 in percent.
 
-    The worst error comes from the strongest attack found, so it is a lower bound. Networks for which this bound is
-    probably loose are listed last and marked "at least", see :func:`is_lower_bound`.
+    The worst error comes from the strongest attack found, so it is a lower bound. Networks that are not ranked are
+    listed last, and marked "at least" if this bound is probably loose.
 
     Args:
         verdicts: results of :func:`supcore.benchmark.benchmark`. Their names are marked with an asterisk.
@@ -103,21 +107,17 @@ def _table(named_rows: Sequence[tuple[str, BenchmarkResult]], results: Sequence[
             lines[-1] |= training_cells(row)
         if have_whole_scenes(rows):
             lines[-1] |= error_cells(row, KEYS)
+        lines[-1] |= ranked_cells(row, rows)
     if results and results[0].get("constant") is not None:
         constant = f"{results[0]['constant']:.1f}"
         lines.append({"network": "constant map", "worst": constant, "clean": constant})
     return pd.DataFrame(lines).fillna("–")
 
 
-def _place(named_row: tuple[str, BenchmarkResult]) -> tuple[bool, float]:
-    """Return the sort key of a row: increasing worst error, with probably underestimated errors last."""
+def _place(named_row: tuple[str, BenchmarkResult]) -> tuple[int, float]:
+    """Return the sort key of a row: increasing error, with the rows that are not ranked last."""
     _, row = named_row
-    return is_lower_bound(row), row["worst"]
-
-
-def is_lower_bound(row: BenchmarkResult) -> bool:
-    """Return whether the worst error may be far too low because of a warning, low effort or no white-box SUP."""
-    return bool(standing(row))
+    return STANDINGS.index(standing(row)), ranked_error(row)[0]
 
 
 def _name(row: BenchmarkResult) -> str:

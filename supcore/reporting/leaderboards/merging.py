@@ -9,7 +9,7 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.benchmark.version import stored_table
+from supcore.benchmark.version import SAME_TEST, stored_table
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
 from supcore.evaluation.display_names import print_as_recorded
@@ -186,6 +186,8 @@ def _check_alike(first: BenchmarkResult, second: BenchmarkResult, path: str) -> 
     if first["white_box"] is None or second["white_box"] is None:
         # Do not compare white-box SUPs if a network has none; `standing` already marks that network.
         names -= {"own SUPs"}
+    if {first_conditions.get("benchmark"), second_conditions.get("benchmark")} <= SAME_TEST:
+        names -= {"benchmark"}  # the row of the earlier protocol is shown without a rank
 
     # Compare the benchmark version first, because a version mismatch can explain all other differences.
     for name in sorted(names, key=lambda name: (name != "benchmark", name)):

@@ -15,7 +15,7 @@ from supcore.evaluation.display_names import display_name
 from supcore.reporting.leaderboards.full_resolution import (
     name_without_weights,
 )
-from supcore.reporting.leaderboards.row import curve_of, gray_levels, has_seen_the_data, standing
+from supcore.reporting.leaderboards.row import curve_of, earlier_protocol, gray_levels, has_seen_the_data, reservations
 from supcore.reporting.leaderboards.training_runs import training_range
 from supcore.reporting.plots.style import styled
 
@@ -25,7 +25,11 @@ _WITHOUT_CURVE = "0.78"  # gray, because the lightest shade alone would imply th
 _CONSTANT: dict[str, Any] = {"color": "#d55e00", "linestyle": "--", "linewidth": 0.9}
 _RANGE: dict[str, Any] = {"color": "black", "linewidth": 0.8, "marker": ".", "markersize": 2.5}
 _WHOLE: dict[str, Any] = {"color": "black", "marker": "D", "markerfacecolor": "#e7b800", "markeredgewidth": 0.5}
-_NOTES = "≥ may be far too low: no gradients, or a warning", "* trained on this data"
+_NOTES = {
+    "≥ may be far too low: an attack was incomplete": reservations,
+    "* trained on this data": has_seen_the_data,
+    "† earlier protocol with shorter attacks: no rank": earlier_protocol,
+}
 _NARROW = 5.0  # figure width in inches up to which the legend has a single column
 _LONGEST_NAME = 24  # the maximum number of characters per line of a network's name
 
@@ -69,7 +73,7 @@ def bars_from_clean_to_worst(rows: Sequence[BenchmarkResult], width: float = 5.6
         handles.append(axes.axvline(constant, label="best constant map", zorder=3, **_CONSTANT))
     if any(map(training_range, rows)):
         handles.append(Line2D([], [], label="range of training runs", **_RANGE))
-    for note, applies in zip(_NOTES, (standing, has_seen_the_data), strict=True):
+    for note, applies in _NOTES.items():
         if any(map(applies, rows)):
             handles.append(Line2D([], [], linestyle="none", label=note))
     figure.legend(handles=handles, loc="outside lower center", ncols=2 if width > _NARROW else 1)
@@ -91,7 +95,7 @@ def _draw_bar(axes: Axes, place: int, row: BenchmarkResult, epsilons: Sequence[s
         axes.plot(whole_clean, place, zorder=5, clip_on=False, **_WHOLE)
     if limits := training_range(row):
         axes.plot(limits, (place, place), zorder=4, **_RANGE)
-    number = f"{'≥ ' if standing(row) else ''}{row['worst']:.0f}"
+    number = f"{'≥ ' if reservations(row) else ''}{row['worst']:.0f}"
     axes.annotate(number, (100, place), (22, 0), textcoords="offset points", ha="right", va="center", fontsize=7)
 
 
@@ -161,6 +165,8 @@ def _name(row: BenchmarkResult, rows: Sequence[BenchmarkResult], original: str =
     name = distinct_name(row, rows)
     if original and name.startswith(f"{original}, "):
         name = f"↳ {name.removeprefix(f'{original}, ')}"
+    if earlier_protocol(row):
+        name += " †"
     return f"{name} *" if has_seen_the_data(row) else name
 
 

@@ -15,6 +15,7 @@ from supcore.reporting.leaderboards.full_resolution import (
     have_whole_scenes,
     whole_scene_notes,
 )
+from supcore.reporting.leaderboards.rank_notes import WITHOUT_TRUTH, rank_notes
 from supcore.reporting.leaderboards.ranking import ERRORS, BenchmarkResult, boards, standing
 from supcore.reporting.leaderboards.row import (
     HEADINGS,
@@ -25,6 +26,7 @@ from supcore.reporting.leaderboards.row import (
     in_words,
     pool_caveat,
     pool_cell,
+    ranked_cells,
     repeating_command,
     reservations,
     worst_cell,
@@ -71,7 +73,9 @@ def is_benchmark(rows: Sequence[BenchmarkResult]) -> bool:
 
 
 def rank_text(row: BenchmarkResult) -> str:
-    """Format the rank or rank range of a network, such as ``2`` or ``1–3``."""
+    """Format the rank or rank range of a network, such as ``2`` or ``1–3``, or a dash if it is not ranked."""
+    if row["rank"] is None:
+        return "–"
     if row["rank"] == row["last_rank"]:
         return str(row["rank"])
     return f"{row['rank']}–{row['last_rank']}"
@@ -89,7 +93,7 @@ def printed(rows: Sequence[BenchmarkResult]) -> dict[str, pd.DataFrame]:
             table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])
         table = _with_seeds_and_data(table, board, rows)
         table = _with_trainings(_with_curve(table, board, rows, "ε = {}"), board, rows)
-        tables[_title(board[0])] = _with_whole_scenes(table, board, rows)
+        tables[_title(board[0])] = _with_ranked_error(_with_whole_scenes(table, board, rows), board)
     return tables
 
 
@@ -126,7 +130,8 @@ def annotated_ranking_matrices(
         rows_by_place.setdefault((row["dataset"], float(row["epsilon"])), []).append(row)
     matrices = {}
     for place, board in rows_by_place.items():
-        beaten = [row["target"] for row in board if (*place, row["target"]) in failed and not standing(row)]
+        unmarked = [row["target"] for row in board if standing(row) in ("", "no ground truth")]
+        beaten = [target for target in unmarked if (*place, target) in failed]
         matrices[place] = _ranking_matrix(board, metric, beaten, objective, place[0] in second_datasets)
     return matrices
 
@@ -154,9 +159,10 @@ def _ranking_matrix(
 
     first = board[0]
     reference = ", against the clean prediction," if first["reference"] == "clean" else ""
+    order = "sorted" if reference else "ranked"
     title = (
         f"{metric_label(metric)} on {display_name(first['dataset'])}{reference} under universal perturbations with "
-        f"an L∞ bound of ε = {first['epsilon']} on intensities in [0, 1]. Networks are ranked by their worst error."
+        f"an L∞ bound of ε = {first['epsilon']} on intensities in [0, 1]. Networks are {order} by their worst error."
     )
     matrix = Matrix(
         label=f"ranking-{first['epsilon']}-{first['dataset']}-{first['reference']}-{metric}".replace("_", "-"),
@@ -196,7 +202,9 @@ def _ranking_note(
             clauses.append("† is decided on D1")
         if clauses:
             sentences.append(f"{', and '.join(clauses)}.")
-    if len(board) > 1:
+    if len(board) > 1 and board[0]["reference"] == "clean":
+        sentences.append(WITHOUT_TRUTH)
+    elif len(board) > 1:
         has_marks = beaten or any(map(standing, board))
         sentences.append(f"Bold: lowest error{' unless it is marked' if has_marks else ''}, except for transfer.")
     if beaten:
@@ -242,7 +250,7 @@ def to_text(rows: Sequence[BenchmarkResult]) -> str:
         table = _with_curve(_with_seeds_and_data(table, board, rows), board, rows, "eps={}")
         table = table.replace({column: {"–": "-"} for column in table if str(column).startswith("eps=")})
         table = _with_whole_scenes(_with_trainings(table, board, rows), board, rows, missing="-")
-        blocks.append(f"{title}\n{table.to_string(index=False)}")
+        blocks.append(f"{title}\n{_with_ranked_error(table, board).to_string(index=False)}")
     explained = [*miniature_notes(rows, name=str), *notes(rows, name=str), *merging_notes(rows)]
     if explained:
         blocks.append("\n".join(explained))
@@ -300,6 +308,11 @@ def _with_whole_scenes(
     return table.join(pd.DataFrame([error_cells(row, KEYS) for row in board]).replace("–", missing))
 
 
+def _with_ranked_error(table: pd.DataFrame, board: Sequence[BenchmarkResult]) -> pd.DataFrame:
+    """Add a column for the error by which the rows are ranked, if it differs from the worst error."""
+    return table.join(pd.DataFrame([ranked_cells(row, board) for row in board]))
+
+
 def merging_notes(rows: Sequence[BenchmarkResult]) -> list[str]:
     """Return notes that explain the reported errors of rows that merge several seeds or training runs."""
     sentences = []
@@ -349,6 +362,7 @@ def notes(rows: Sequence[BenchmarkResult], name: Callable[[str], str] = display_
         lines += [f"{_network(row, name, rows)}{failure}: {doubt}." for doubt in doubts]
         for caveat in filter(None, [cost_caveat(row, rows), pool_caveat(row)]):
             lines.append(f"{_network(row, name, rows)}: {caveat}")
+    lines += rank_notes(rows, lambda row: _network(row, name, rows))
     lines += whole_scene_notes(rows)
     return list(dict.fromkeys(lines))  # remove notes that repeat across datasets
 
@@ -395,7 +409,7 @@ def _cells(row: BenchmarkResult, name: Callable[[str], str] = display_name) -> d
         origin = row.get("worst_attack", origin)
 
     cells = {
-        "rank": "–" if standing(row) == "at least" else rank_text(row),
+        "rank": rank_text(row),
         "network": _network(row, name),
         "worst SUP": worst_cell(row),
         "from": origin,
@@ -436,11 +450,13 @@ def to_table(rows: Sequence[BenchmarkResult]) -> pd.DataFrame:
                 cells[column] = spreadsheet_text(value)
         table_rows.append(cells)
     nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "shipped", "original_hash"]
+    nested += ["worst_as_newcomer_ci", "clean_sample"]
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
     # Keep column positions stable: `command` precedes the newer columns only on the public leaderboard.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
-    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *KEYS, "scene_stripes"]
+    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *KEYS, "scene_stripes", "convergence"]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]
-    return table.reindex(columns=list(dict.fromkeys([*_CSV_COLUMNS, *further])))
+    table = table.reindex(columns=list(dict.fromkeys([*_CSV_COLUMNS, *further])))
+    return table.astype({"rank": "Int64", "last_rank": "Int64"})

@@ -10,7 +10,7 @@ from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.intervals import without_few_images
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.reporting.leaderboards.row import HEADINGS, standing
+from supcore.reporting.leaderboards.row import HEADINGS, STANDINGS, has_rank, ranked_error, standing
 from supcore.reporting.leaderboards.sources import source_roles
 from supcore.reporting.tabular.selection import average_seeds, by_best_reference, groups, is_attack
 
@@ -180,14 +180,14 @@ def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: "pd.Series[fl
 def boards(rows: Sequence[BenchmarkResult]) -> list[list[BenchmarkResult]]:
     """Split the rows into groups that are ranked separately: one per dataset, epsilon and :func:`standing`.
 
-    A network appears more robust than it is if attacks cannot use its gradient. Networks with this problem form
-    separate groups, which follow the main group.
+    A network appears more robust than it is if attacks cannot use its gradient, if they were too short, or if
+    there is no ground truth. Networks with these problems form separate groups, which follow the main group.
     """
     by_place: dict[tuple[str, str], dict[str, list[BenchmarkResult]]] = {}
     for row in rows:
         place = (row["dataset"], row["epsilon"])
         if place not in by_place:
-            by_place[place] = {"": [], "at least": [], "transfer only": []}
+            by_place[place] = {name: [] for name in STANDINGS}
         by_place[place][standing(row)].append(row)
 
     ranked_together = []
@@ -199,15 +199,19 @@ def boards(rows: Sequence[BenchmarkResult]) -> list[list[BenchmarkResult]]:
 
 
 def rank(rows: Sequence[BenchmarkResult]) -> list[BenchmarkResult]:
-    """Rank networks by their error under the ``worst`` SUP, of any source and size; the most robust one is first.
+    """Rank networks by their :func:`~supcore.reporting.leaderboards.row.ranked_error`, the most robust one first.
 
     A network is better than another if its entire confidence interval lies below the other's. Each network receives a
     rank range: ``rank`` is one plus the number of better networks, and ``last_rank`` is the number of networks that are
     not worse. Overlapping intervals therefore yield shared ranks, and a network without an interval spans all ranks.
+    Both entries are None for a network that is not ranked.
     """
     ranked = []
     for board in boards(rows):
-        for row in sorted(board, key=lambda row: (row["worst"], row["target"])):
+        for row in sorted(board, key=lambda row: (ranked_error(row)[0], row["target"])):
+            if not has_rank(row):
+                ranked.append(row | {"rank": None, "last_rank": None})
+                continue
             low, high = _limits(row)
             better = sum(_limits(other)[1] < low for other in board)
             worse = sum(_limits(other)[0] > high for other in board)
@@ -216,8 +220,9 @@ def rank(rows: Sequence[BenchmarkResult]) -> list[BenchmarkResult]:
 
 
 def _limits(row: BenchmarkResult) -> Sequence[float]:
-    """Return the confidence interval of the worst error, or (0, inf) if the row has no interval."""
-    return row["worst_ci"] or (0.0, math.inf)
+    """Return the confidence interval of the ranked error, or (0, inf) if the row has no interval."""
+    _, interval = ranked_error(row)
+    return interval or (0.0, math.inf)
 
 
 def strongest(rows: Sequence[BenchmarkResult]) -> list[BenchmarkResult]:

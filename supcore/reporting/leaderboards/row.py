@@ -1,14 +1,16 @@
 """Validate, merge, classify and format leaderboard rows."""
 
 from collections.abc import Mapping, Sequence
+from itertools import chain
 from pathlib import PurePath
 from typing import Any, Final, Literal, cast
 
 import pandas as pd
 from pydantic import TypeAdapter, ValidationError
 
+from supcore.attack.options import STILL_GROWING
 from supcore.benchmark.result import BenchmarkResult, Point, is_far_ahead
-from supcore.benchmark.version import retired_protocol
+from supcore.benchmark.version import SAME_TEST, retired_protocol
 from supcore.errors import sanitized
 from supcore.evaluation.intervals import FEWEST_IMAGES
 from supcore.networks.spec.architecture import Architecture
@@ -26,6 +28,7 @@ HEADINGS = {
     "per_image": "single pairs",
     "per_image_bound": "single pairs",
     "found": "found",
+    "worst_as_newcomer": "ranked by",
     "worst_bad1": "bad-1",
     "constant": "constant",
     "whole_clean": "whole clean",
@@ -38,6 +41,8 @@ _KEYS_OF_POINT = ("epsilon", "worst", "worst_ci")
 _KEYS_OF_ROW = (*_KEYS_OF_POINT, "dataset", "reference", "target", "worst_source", "worst_size", "n_images", "n_sups")
 _CONTROLS = ("clean", "noise", "white_box", "transfer")
 _VALIDATOR = TypeAdapter(BenchmarkResult)
+# The groups of a leaderboard in the order of display, see `standing`. Only the first and the last contain ranks.
+STANDINGS = ("", "no ground truth", "earlier protocol", "at least", "transfer only")
 NEW_TRAINING = (
     "Retraining on a different CPU produces different weights, whose worst error may differ by several percentage "
     "points. The saved worst-case perturbations confirm the errors only for the weights that were tested."
@@ -79,6 +84,8 @@ def checked(entry: Mapping[str, Any]) -> BenchmarkResult:
     if row["n_images"] < FEWEST_IMAGES:
         for point in (row, *row.get("curve", [])):
             point["worst_ci"] = None  # an interval over so few images is unreliable
+        if "worst_as_newcomer_ci" in row:
+            row["worst_as_newcomer_ci"] = None
     return row
 
 
@@ -93,6 +100,30 @@ def curve_of(row: BenchmarkResult) -> dict[str, Point]:
     return {point["epsilon"]: point for point in (*row.get("curve", []), row)}
 
 
+def ranked_error(row: BenchmarkResult) -> tuple[float, list[float] | None]:
+    """Return the D1 (%) by which a row is ranked, and its confidence interval.
+
+    For a benchmark result, it excludes stored perturbations of the same weights, because a new network has none.
+    """
+    error = row.get("worst_as_newcomer")
+    if error is None or "worst_as_newcomer_ci" not in row:
+        return row["worst"], row["worst_ci"]
+    return error, row["worst_as_newcomer_ci"]
+
+
+def earlier_protocol(row: BenchmarkResult) -> int | None:
+    """Return the number of a row's protocol if it is no longer run, and None for any other row."""
+    return retired_protocol(row.get("conditions", {}).get("benchmark"))
+
+
+def is_same_test(first: BenchmarkResult, second: BenchmarkResult) -> bool:
+    """Return whether two benchmark results differ at most in the strength of their protocols' attacks."""
+    conditions = [first["conditions"], second["conditions"]]
+    if {each.get("benchmark") for each in conditions} <= SAME_TEST:
+        conditions = [each | {"benchmark": ""} for each in conditions]
+    return conditions[0] == conditions[1]
+
+
 def per_image_bound(row: BenchmarkResult) -> float:
     """Return a lower bound on D1 under per-image attacks on all pairs. Older rows fall back to the worst SUP error."""
     return float(row.get("per_image_bound", row["worst"]))
@@ -105,7 +136,7 @@ def pool_cell(row: BenchmarkResult) -> str:
 
 def repeating_command(row: BenchmarkResult) -> str:
     """Return a row's ``command``, with ``--protocol`` if the command would otherwise run a newer protocol."""
-    protocol = retired_protocol(row.get("conditions", {}).get("benchmark"))
+    protocol = earlier_protocol(row)
     if protocol is None or " --protocol " in row["command"]:
         return row["command"]
     return f"{row['command']} --protocol {protocol}"
@@ -147,12 +178,17 @@ def merge_seeds(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -> dict[s
     """Merge all benchmark runs of each network into one row, listed under the file that contains the first run.
 
     The merged row is based on the run with the largest worst error, and includes the largest errors and all warnings of
-    any run. With several seeds, it also contains ``n_seeds`` and ``worst_lowest``, the smallest worst error.
+    any run. With several seeds, it also contains ``n_seeds`` and ``worst_lowest``, the smallest worst error. A run of
+    an earlier protocol is dropped if the network has been measured again.
     """
+    every_row = list(chain.from_iterable(rows_by_file.values()))
+
     # Each group contains the file of its first row, and the rows of one network.
     groups: list[tuple[str, list[BenchmarkResult]]] = []
     for path, rows in rows_by_file.items():
         for row in rows:
+            if any(_replaces(other, row) for other in every_row):
+                continue
             for _, group in groups:
                 if all(_is_other_run(row, member) for member in group):
                     group.append(row)
@@ -164,6 +200,13 @@ def merge_seeds(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -> dict[s
     for path, group in groups:
         merged[path].append(_merged(group))
     return merged
+
+
+def _replaces(new: BenchmarkResult, old: BenchmarkResult) -> bool:
+    """Return whether ``new`` repeats the test of ``old`` with the current protocol instead of an earlier one."""
+    if earlier_protocol(new) or not earlier_protocol(old) or not is_same_test(new, old):
+        return False
+    return _is_other_run(new, old | {"conditions": new["conditions"]})
 
 
 def _is_other_run(first: BenchmarkResult, second: BenchmarkResult) -> bool:
@@ -201,6 +244,9 @@ def _merged(rows: Sequence[BenchmarkResult]) -> BenchmarkResult:
     if "effort" in merged:
         merged["effort"] = max(row.get("effort", 0) for row in rows)
     merged |= _of_strongest_per_image(by_seed) | _merged_curve(by_seed)
+    if "convergence" in merged:
+        decisive = max(by_seed, key=lambda row: (ranked_error(row)[0], row.get("convergence") != "growing"))
+        merged |= _only(decisive, "worst_as_newcomer", "worst_as_newcomer_ci", "convergence")
     if any("per_image_bound" in row for row in rows):
         merged["per_image_bound"] = max(map(per_image_bound, rows))
     for row in rows:
@@ -258,10 +304,19 @@ def _merged_curve(rows: Sequence[BenchmarkResult]) -> BenchmarkResult:
 
 # ---- reliability of the worst error ----------------------------------------------------------------------------------
 def standing(row: BenchmarkResult) -> str:
-    """Return "transfer only" or "at least" if the worst error may be underestimated, and "" otherwise."""
+    """Return why a row is not ranked with the others, as one of ``STANDINGS``; "" if it is."""
     if row["white_box"] is None and row.get("waves") is None:
         return "transfer only"
-    return "at least" if reservations(row) else ""
+    if reservations(row):
+        return "at least"
+    if earlier_protocol(row):
+        return "earlier protocol"
+    return "no ground truth" if row.get("reference") == "clean" else ""
+
+
+def has_rank(row: BenchmarkResult) -> bool:
+    """Return whether a row is ranked. Networks that faced only transferred SUPs are ranked among themselves."""
+    return standing(row) in ("", "transfer only") and row.get("reference") != "clean"
 
 
 def reservations(row: BenchmarkResult) -> list[str]:
@@ -275,6 +330,13 @@ def reservations(row: BenchmarkResult) -> list[str]:
             f"The network was attacked with an effort of {row['effort']:g}, but a rank requires an effort of at least "
             "1."
         ]
+    if row.get("convergence") == "growing":
+        return [f"{STILL_GROWING.capitalize()}."]
+    if "convergence" in row and row["convergence"] is None:
+        return ["The gradient failed before the error had stopped growing."]
+    error, _ = ranked_error(row)
+    if is_far_ahead(row["worst"], error):
+        return [f"The benchmark reaches only {error:.1f} % without the stored perturbations for these weights."]
     return []
 
 
@@ -287,10 +349,16 @@ def caveats(row: BenchmarkResult, rows: Sequence[BenchmarkResult] = ()) -> list[
         words.append("no gradients")
     if row.get("effort", 1) < 1:
         words.append("low effort")
+    elif row.get("convergence") == "growing":
+        words.append("still growing")
+    if row.get("reference") == "clean":
+        words.append("no ground truth")
     if cost_caveat(row, rows):
         words.append("clean cost")
     if pool_caveat(row):
         words.append("behind pool")
+    if earlier_protocol(row):
+        words.append(f"protocol {earlier_protocol(row)}")
     return words
 
 
@@ -301,7 +369,7 @@ def pool_caveat(row: BenchmarkResult) -> str:
         return ""
     return (
         f"The attacks of this run reach only {found:.1f} %, whereas the pool reaches {row['worst']:.1f} %, so a "
-        "stronger perturbation is likely to exist. Try a higher --effort."
+        "stronger perturbation is likely to exist."
     )
 
 
@@ -333,6 +401,13 @@ def curve_cells(row: BenchmarkResult, rows: Sequence[BenchmarkResult], heading: 
     for epsilon in sorted(epsilons, key=float):
         cells[heading.format(epsilon)] = f"{curve[epsilon]['worst']:.1f}" if epsilon in curve else "–"
     return cells
+
+
+def ranked_cells(row: BenchmarkResult, rows: Sequence[BenchmarkResult]) -> dict[str, str]:
+    """Format the :func:`ranked_error` as a cell, unless it is the worst error in all ``rows``."""
+    if all(ranked_error(other)[0] == other["worst"] for other in rows):
+        return {}
+    return {HEADINGS["worst_as_newcomer"]: f"{ranked_error(row)[0]:.1f}" if has_rank(row) else "-"}
 
 
 def gray_levels(epsilon: str) -> str:

@@ -79,6 +79,8 @@ def _median_training(members: Sequence[tuple[str, BenchmarkResult]]) -> Benchmar
     # A weak attack on any training run may have shifted the median, so keep the warnings of all runs.
     median["warnings"] = sentences_of(rows, "warnings")
     median["effort"] = min(row.get("effort", 1) for row in rows)
+    if any(row.get("convergence") == "growing" for row in rows):
+        median["convergence"] = "growing"
     doubts = sentences_of(rows, "doubts")
     if doubts:
         median["doubts"] = doubts

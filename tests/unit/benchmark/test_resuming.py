@@ -134,17 +134,18 @@ def test_a_checkpoint_of_an_earlier_protocol_is_refused_and_stays_readable(proto
     assert read_state(file)["finished"]["stripes 1 of 3"]["result"].tolist() == [1, 1]
 
 
-def test_the_command_keeps_and_reports_a_checkpoint_of_protocol_2(tmp_path):
-    file = unfinished_work(tmp_path / "result.json.1")
-    saved = save_unfinished(file, 2)
-    refused = run(*COMMAND, *TOY, "--protocol", 2, "-o", tmp_path / "result.json")
+def test_the_command_keeps_and_reports_the_checkpoints_of_earlier_protocols(tmp_path):
+    files = {2: unfinished_work(tmp_path / "result.json.1"), 3: unfinished_work(tmp_path / "result.json.v3.1")}
+    saved = {protocol: save_unfinished(file, protocol) for protocol, file in files.items()}
+    refused = run(*COMMAND, *TOY, "--protocol", 3, "-o", tmp_path / "result.json")
     assert refused.exit_code != 0
     assert "use supcore 0.13.0" in refused.stderr
 
     done = run(*COMMAND, *TOY, "-o", tmp_path / "result.json")
     assert done.exit_code == 0
-    assert f"{file}: unfinished run of protocol 2; finish it with supcore 0.13.0" in done.stderr
-    assert file.read_bytes() == saved
+    for protocol, file in files.items():
+        assert f"{file}: unfinished run of protocol {protocol}; finish it with supcore 0.13.0" in done.stderr
+        assert file.read_bytes() == saved[protocol]
 
 
 def test_the_command_of_a_row_of_an_earlier_protocol_names_that_protocol(tmp_path):

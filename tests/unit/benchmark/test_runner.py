@@ -10,7 +10,7 @@ from docs.extensions import benchmark_tables
 from examples.semi_global_matching import SemiGlobalMatching, SemiGlobalMatchingOptions
 from supcore.benchmark import attacks, benchmark, checks, pool
 from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, divided, scale_by_image_size
-from supcore.benchmark.version import VERSION
+from supcore.benchmark.version import SAME_TEST
 from supcore.data import StereoDataset, find_pairs
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
@@ -90,9 +90,9 @@ def test_perturbations_are_made_on_one_half_of_the_pairs_and_measured_on_the_oth
         divided(["a"])
 
 
-def test_the_stored_results_are_of_this_version():
+def test_the_stored_results_are_shown_next_to_those_of_this_version():
     stored = json.loads((SHIPPED / "resources/benchmark_verdicts.json").read_text())
-    assert {row["conditions"]["benchmark"] for row in stored} == {VERSION}
+    assert {row["conditions"]["benchmark"] for row in stored} <= SAME_TEST
     assert len(stored) == 6
     assert all(row["warnings"] == [] for row in stored)
     assert stored == json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
@@ -104,7 +104,8 @@ def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs
     assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
     shipped = {entry.file_name for entry in pool.shipped_entries()}
     for row in rows:
-        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, 1)
+        assert row["conditions"]["benchmark"] in SAME_TEST
+        assert (row["seed"], row["effort"]) == (0, 1)
         assert benchmark_tables.initializations_cell(row["checks"]) != "yes", "the manual says that no row has them"
         assert findings(row["warnings"]) == findings(checks.warnings_of(row["checks"]))
         assert " /" not in row["command"], "run the command without --root, so that it works on any machine"

@@ -1,4 +1,4 @@
-"""Version 3 of the protocol, seen from outside: folds, races, the pool and its proofs."""
+"""The protocol, seen from outside: folds, races, the pool and its proofs."""
 
 import json
 import math

@@ -31,11 +31,24 @@ def test_the_warning_about_a_hidden_gradient_is_printed(tmp_path):
     assert verdict["target"] == DEFENSE
 
 
+def test_a_run_does_not_fall_below_the_proofs_of_the_result_that_it_replaces(tmp_path):
+    command = ("benchmark", *TOY, *PAIRS, "--image-size", "32x64", "--despite-doubts", "-o", tmp_path / "row.json")
+    curves = []
+    for effort in (0.05, 0.002):
+        supcore(*command, "--effort", effort)
+        row = json.loads((tmp_path / "row.json").read_text())
+        curves.append([point["worst"] for point in row["curve"]])
+    assert row["worst"] > row["worst_as_newcomer"], "the second run must be the weaker one"
+    assert all(second >= first for first, second in zip(*curves, strict=True))
+
+
 def test_the_results_of_several_networks_are_written_as_a_list(tmp_path):
     file = tmp_path / "verdicts.json"
     matcher = "examples.semi_global_matching:SemiGlobalMatching"
     networks = ("--network", matcher, "--network", matcher, "--option", "max_disparity=32")
-    supcore(*BENCHMARK, *networks, *HELD_OUT, "-o", file)
+    shown = supcore(*BENCHMARK, *networks, *PAIRS, "--image-size", "64x100", "-o", file)
+    assert f"Its clean predictions differ from those of {matcher} in about 0 % of the pixels" in shown
+    assert "so these networks are not ranked" in shown
     assert [verdict["target"] for verdict in json.loads(file.read_text())] == [matcher, matcher]
 
 

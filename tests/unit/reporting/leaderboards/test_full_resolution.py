@@ -6,10 +6,9 @@ from supcore.reporting.leaderboards.benchmark_table import printed
 from supcore.reporting.leaderboards.printing import to_table, to_text
 from supcore.reporting.leaderboards.ranking import rank
 from supcore.reporting.leaderboards.row import checked
-from supcore.utils.files import read_json
-from tests.configurations import REPOSITORY
+from tests.unit.reporting.leaderboards.current_rows import current_row
 
-STORED = checked(read_json(REPOSITORY / "reference_results/benchmark/rows/open_data-anynet.json"))
+STORED = checked(current_row("open_data-anynet"))
 ORIGINAL = STORED | {"whole_clean": 2.0, "whole_attacked": 50.0}
 TUNED = ORIGINAL | {"weights": "robust.safetensors", "weights_hash": "tuned", "whole_clean": 7.1}
 
@@ -30,5 +29,5 @@ def test_the_caveat_compares_tuned_weights_with_their_own_original(entries, has_
     assert ("is 7.1 %, compared with 2.0 % for the original weights" in to_text(rows)) == has_caveat
     assert list(printed(rows)["caveat"]).count("clean cost") == has_caveat
     assert to_text(rows).isascii()
-    assert list(to_table(rows))[-2:] == ["whole_clean", "whole_attacked"]
+    assert list(to_table(rows))[-3:] == ["whole_clean", "whole_attacked", "convergence"]
     assert [row["rank"] for row in rows] == [1, 1]

@@ -378,7 +378,7 @@ def test_a_terminal_and_the_notes_tell_two_sets_of_weights_of_one_network_apart(
     both = [row | {"target": f"psmnet ({name})", "weights": name, "doubts": ["odd"]} for name in ("kitti12", "kitti15")]
     names = ["PSMNet (kitti12)", "PSMNet (kitti15)"]
     assert list(table_for_terminal(both, [], 100)["network"][:2]) == [f"* {name}" for name in names]
-    assert [line.partition(" failed")[0] for line in notes(both)] == names
+    assert [line.partition(" failed")[0] for line in notes(both)[:2]] == names
 
 
 @pytest.mark.slow

@@ -9,12 +9,11 @@ from supcore.reporting.leaderboards.picture import bars_from_clean_to_worst
 from supcore.reporting.leaderboards.printing import printed, to_table, to_text
 from supcore.reporting.leaderboards.row import caveats, standing
 from supcore.reporting.leaderboards.training_runs import merge_runs
-from supcore.utils.files import read_json, write_json
-from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.files import write_json
+from tests.unit.reporting.leaderboards.current_rows import current_row
 
-ROWS = SHIPPED / "reference_results/benchmark/rows"
-RELEASED = read_json(ROWS / "open_data-anynet.json")
-EXPORTED = read_json(ROWS / "open_data-hitnet.json")
+RELEASED = current_row("open_data-anynet")
+EXPORTED = current_row("open_data-hitnet")
 
 
 def training(worst, **changes):
@@ -48,7 +47,7 @@ def test_further_seeds_count_before_the_median_is_taken_even_without_the_name(me
     assert row["worst"] == 60
 
 
-@pytest.mark.parametrize("flaw", [{"warnings": ["guesses: it does."]}, {"effort": 0.5}])
+@pytest.mark.parametrize("flaw", [{"warnings": ["guesses: it does."]}, {"effort": 0.5}, {"convergence": "growing"}])
 def test_a_weak_attack_on_any_training_costs_the_rank(flaw, merged):
     (row,) = merged(training(20, **flaw), training(30), training(70))
     assert (row["worst"], standing(row)) == (30, "at least")
@@ -107,7 +106,7 @@ def test_tables_page_and_picture_show_the_range(merged):
         ["AnyNet, tuned", "3", "20.0-70.0"],
         ["AnyNet", "-", "-"],
     ]
-    assert to_table(rows).iloc[0, -7:-2].tolist() == ["tuned", 3, 20, 70, RELEASED["worst_by_image"]]
+    assert to_table(rows).iloc[0, -8:-3].tolist() == ["tuned", 3, 20, 70, RELEASED["worst_by_image"]]
     for shown in (to_text(rows), to_html(rows, {})):
         assert "20.0-70.0" in shown
         assert "the run with the median worst error is shown" in shown
