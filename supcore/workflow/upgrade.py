@@ -32,7 +32,7 @@ from supcore.workflow.kinds.job_networks import networks_of
 from supcore.workflow.kinds.pair_hashes import read_pairs, selection_of
 
 # The parts of a results folder that every upgrade regenerates. SUPs and weights are archived by the result cache.
-_REGENERATED = ("tables", "figures", "leaderboard.json")
+_REGENERATED = ("tables", "figures", "leaderboard", "leaderboard.json")
 _FORMAT = 3  # or an earlier one
 # What releases that did not record these settings have used.
 _UNRECORDED: dict[str, Any] = {"difference": None, "threads": 1, "metrics": [], "store_clean": False}

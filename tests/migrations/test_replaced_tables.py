@@ -17,7 +17,9 @@ def keep(folder, release, text, output="tables/transfer.csv"):
     return keep_earlier_tables(folder, [result], dry_run=False)
 
 
-@pytest.mark.parametrize("output", ["tables/transfer.csv", "figures/a/b.png", "leaderboard.json"])
+@pytest.mark.parametrize(
+    "output", ["tables/transfer.csv", "figures/a/b.png", "leaderboard.json", "leaderboard/a/row.json"]
+)
 def test_a_copy_is_made_once_and_never_changed(tmp_path, output):
     assert "supcore 0.13.0 wrote" in keep(tmp_path, "0.13.0", "first", output)
     assert keep(tmp_path, "0.13.0", "first", output) is None

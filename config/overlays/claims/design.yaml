@@ -10,7 +10,7 @@
 # All others are findings: those with the blur, under the benchmark's worst error, and under corruptions. Arms whose clean
 # errors differ by more than half a point, or that have fewer than three trainings, are not tested.
 
-benchmark: supcore benchmark 3
+benchmark: supcore benchmark 4
 
 datasets: {eth3d: null, middeval3: null}
 

@@ -2,8 +2,7 @@
 # `compare` and the benchmark. The recipes contain the defaults of the command, and use no ground truth.
 #   snakemake --cores all --config experiment=defense_kitti
 
-benchmark: supcore benchmark 3
-benchmark_effort: 2
+benchmark: supcore benchmark 4
 
 datasets:
   kitti_raw:

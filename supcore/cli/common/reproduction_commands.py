@@ -125,7 +125,7 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
         words += ["--disparity", "OTHER_DISPARITY"] if given["disparity"] else []
     words += _as_given("disparity_scale", "focal_length", "baseline", "value_range")
     words += ["--image-size", "{}x{}".format(*image_size)] if image_size else _as_given("image_size")
-    return shlex.join(["supcore", "benchmark", *words, "--effort", "3"])
+    return shlex.join(["supcore", "benchmark", *words])
 
 
 def mixing_command(finished: Path) -> str:
