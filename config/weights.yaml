@@ -2,8 +2,9 @@
 #
 # files:    downloads, by file name in downloads/. To avoid a download, put the file there yourself.
 #           Source: drive (Google Drive ID), pypi (source distribution on pip's index), url, or hub (repository on the
-#           Hugging Face Hub, with file and revision, a branch, tag or commit). If no sha256 is published, the first valid
-#           copy is trusted and its hash recorded in downloads/pinned.json.
+#           Hugging Face Hub, with file and revision, a branch, tag or commit). If no sha256 is published, the hash
+#           of the first valid copy is recorded in downloads/pinned.json. Such weights are valid only if their network
+#           matches a bundled stereo pair. A third party's copy of weights is listed only with a hash.
 #           published_as: the name that its authors gave it. A copy with either name is found anywhere below downloads/.
 #           page: its authors' web page, which the message about a failed download refers to.
 #           reported_dead: the source is tried after all others, once and with a short timeout.
@@ -192,7 +193,7 @@ files:
     drive: 1DRCIR2s43nlwU1LOf9V8XY-iYVrjhg4d
     page: *raft_stereo_page
     license: *raft_stereo
-  raft_stereo_sceneflow.pth:  # this and the next two: uploads by the author of the package stereo-matching
+  raft_stereo_sceneflow.pth:  # this and the next: uploads by the author of the package stereo-matching
     hub: &raft_stereo_hub shriarul5273/RAFT-Stereo
     file: raftstereo-sceneflow.pth
     license: *raft_stereo
@@ -204,10 +205,6 @@ files:
     license: *raft_stereo
     sha256: 9ea862904b5bf097a5265ca0469d06a7c3ad33c27e94cb45935109562e0a80ec
     size: 44617748
-  raft_stereo_realtime.pth:
-    hub: *raft_stereo_hub
-    file: raftstereo-realtime.pth
-    license: *raft_stereo
   igev_stereo_sceneflow.pth:
     drive: 16e9NR_RfzFdYT5mPaGwpjccplCi82C2e
     page: &igev_stereo_page https://github.com/gangweiX/IGEV
@@ -306,10 +303,6 @@ files:
     file: CH384NTR3.pth
     sha256: 78dee08652ac6b6d42ff60d2ccd8184021b1e7beb93b091f379f82ba9f0b3032
     size: 1626450722
-  crestereo_eth3d.pth:  # converted from the authors' MegEngine file by a third party, whose code has no license
-    hub: shriarul5273/CRE-Stereo
-    file: crestereo_eth3d.pth
-    license: Apache-2.0 (CREStereo)
   unimatch_mixdata.pth:
     url: https://s3.eu-central-1.amazonaws.com/avg-projects/unimatch/pretrained/gmstereo-scale2-regrefine3-resumeflowthings-mixdata-train320x640-ft640x960-e4e291fd.pth
     license: &unimatch MIT (UniMatch)
@@ -715,7 +708,6 @@ weights:
     sceneflow:
       file: raft_stereo_models.zip
       member: raftstereo-realtime.pth
-      mirrors: [{file: raft_stereo_realtime.pth}]
       parameters: 9865568
       options: {iterations: 7}
   raft_stereo_rvc:
@@ -859,8 +851,6 @@ weights:
 
   # Networks of the package stereo-matching, with the defaults of supcore/networks/options.py. Behind each,
   # the file of the authors that has them. The numbers in UniMatch's names are hashes.
-  stereo_matching/crestereo:  # test.py; 2 % of the training data are ETH3D's
-    released: {file: crestereo_eth3d.pth, trained_on: *eth3d}
   stereo_matching/foundation-stereo: {released: {file: foundation_stereo_11-33-40.pth}}  # scripts/run_demo.py, cfg.yaml
   stereo_matching/foundation-stereo-large: {released: {file: foundation_stereo_23-51-11.pth}}  # the same
   stereo_matching/igev-plusplus: &igev_plusplus_sceneflow {released: {file: igev_plusplus_sceneflow.pth}}  # evaluate_stereo.py

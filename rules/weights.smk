@@ -60,7 +60,7 @@ rule download_weights:
         places=lambda wc, output: {
             "sha256": released_weights_entry(wc).sha256,
             "registry": config["weights_registry"],
-            "architecture": PLAN.architecture(wc.network),
+            "network": PLAN.built(wc.network, wc.weights),
             "entry": PLAN.released_name(wc.network, wc.weights),
             "downloads": config["downloads"],
         },

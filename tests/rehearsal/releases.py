@@ -97,6 +97,8 @@ def write_registry(path: Path, releases: Path, address: str, *, dead_drive: bool
             file.pop(source, None)
         is_dead = dead_drive and name.startswith(("pretrained_", "kitti_segmentation"))
         file["url"] = f"{address}/gone/{name}" if is_dead else f"{address}/{name}"
+        if (releases / name).exists():  # without a hash, random weights are rejected
+            file["sha256"] = hashlib.sha256((releases / name).read_bytes()).hexdigest()
     for network, entries in registry["weights"].items():
         for entry in entries.values():
             if network in OPTIONS:

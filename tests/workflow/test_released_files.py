@@ -68,6 +68,19 @@ def test_weights_follow_the_content_of_the_user_s_file_and_its_entry(own):
     assert own.rules()["download_weights"] == 1
 
 
+def test_weights_in_the_library_s_cache_are_found_and_tried(own, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    files = {"theirs.bin": {"url": "http://127.0.0.1:0/theirs.bin", "license": "MIT", "reported_dead": True}}
+    content = {"files": files, "weights": {"psmnet": {"mine": {"file": "theirs.bin"}}}}
+    (own.folder / "registry.yaml").write_text(yaml.safe_dump(content))
+    trained, header = read_tensors(own.own)
+
+    write_tensors(tmp_path / "cache/supcore/theirs.bin", {name: 0 * value for name, value in trained.items()}, header)
+    assert "theirs.bin: not the weights of psmnet/mine" in own.convert().stdout
+    write_tensors(tmp_path / "cache/supcore/theirs.bin", trained, header)
+    assert own.convert().returncode == 0
+
+
 @pytest.mark.parametrize("program", ["supcore", "snakemake"])
 def test_a_run_goes_on_without_a_file_that_cannot_be_had(own, program):
     own.write_entry(path="gone.bin")

@@ -24,14 +24,25 @@ from filelock import FileLock
 
 from supcore.data.download.archives import extract_member
 from supcore.data.download.copies import files_below
-from supcore.data.download.registry import Checkpoint, DriveSource, HubSource, Origin, PypiSource, RemoteFile, Source
+from supcore.data.download.registry import (
+    HUB,
+    Checkpoint,
+    DriveSource,
+    HubSource,
+    Origin,
+    PypiSource,
+    RemoteFile,
+    Source,
+)
 from supcore.errors import SupError, file_errors, sanitized, without_password
 from supcore.utils.files import atomic_path, is_sha256, read_json, require_regular, sha256, write_json
 from supcore.utils.files.package_files import resolve_path
 
 logger = logging.getLogger(__name__)
 
-PINS = "pinned.json"  # stores the hash of each file that has no published hash, recorded on first use
+# For what has no published hash, this file records the hash of each download, by its file name, and of each checkpoint
+# that has passed its trial, by its label.
+PINS = "pinned.json"
 # Matches a web page or a JSON error, which servers may send instead of the requested file.
 _WEB_PAGE = re.compile(
     rb'(\xef\xbb\xbf)?\s*(<!--.*?-->\s*)*(<(!doctype html|html|head|body|\?xml)\b|\{\s*"error)', re.I | re.S
@@ -290,19 +301,23 @@ def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETR
     path = checked_file(file, downloads, retry)
     yield path
 
+    if file.sha256 or file.name in _read_pins(downloads / PINS):
+        return
+    if _pin(downloads, file.name, sha256(path)):
+        logger.info("%s: no published hash; the hash of this copy is recorded in %s", file.name, downloads / PINS)
+    else:
+        logger.warning("%s: no published hash, and %s is read-only", file.name, downloads / PINS)
+
+
+def _pin(downloads: Path, name: str, digest: str) -> bool:
+    """Record a hash in the folder ``downloads``. Return False if the folder is read-only."""
     pins = downloads / PINS
     lock = downloads / f".{PINS}.lock"
-    if file.sha256 or file.name in _read_pins(pins):
-        return
     if not (_is_writable(pins) and _is_writable(lock)):
-        logger.warning("%s: no published hash; this copy is trusted, and %s is read-only", file.name, pins)
-        return
+        return False
     with FileLock(lock):
-        # A hash that another process has recorded in the meantime takes precedence.
-        write_json(pins, {file.name: sha256(path), **_read_pins(pins)})
-    logger.warning(
-        "%s: no published hash; this copy is trusted from now on, and its hash is recorded in %s", file.name, pins
-    )
+        write_json(pins, {**_read_pins(pins), name: digest})
+    return True
 
 
 def checked_file(file: RemoteFile, downloads: Path, retry: Retry) -> Path:
@@ -318,7 +333,7 @@ def checked_file(file: RemoteFile, downloads: Path, retry: Retry) -> Path:
 
 
 def _read_pins(path: Path) -> dict[str, str]:
-    """Read the hashes that were recorded on first use, keyed by file name."""
+    """Read the hashes that were recorded on first use; see :data:`PINS`."""
     try:
         return dict(read_json(path)) if path.exists() else {}
     except (OSError, ValueError, TypeError) as error:
@@ -358,6 +373,8 @@ def obtain_checkpoint(
     *,
     downloads: Path,
     read: Callable[[Path], object] | None = None,
+    trial: Callable[[Path], None] | None = None,
+    cache: Path | None = None,
     retry: Retry = DEFAULT_RETRY,
 ) -> Path:
     """Obtain a published checkpoint, such as pretrained weights or a perturbation, and write it to a file.
@@ -371,6 +388,8 @@ def obtain_checkpoint(
         destination: the path to write the checkpoint to.
         downloads: folder of downloaded files.
         read: function that reads the checkpoint. If it raises a SupError, the hash of the file is not recorded.
+        trial: like ``read``, but called only once, and only for a checkpoint that no published hash vouches for.
+        cache: another folder of downloads. It is searched before anything is downloaded, and never written to.
         retry: the retry policy. A source that has an alternative, or is marked as dead, is usually tried only once.
 
     Returns:
@@ -380,6 +399,7 @@ def obtain_checkpoint(
 
         def take(file: Path, member: str | None) -> None:
             take_checkpoint(entry, file, member, temporary, read)
+            try_checkpoint(entry, file, temporary, trial, downloads)
 
         def download(origin: Origin) -> None:
             with obtained_file(origin.file, downloads, retry_of(origin, entry, retry)) as file:
@@ -388,7 +408,7 @@ def obtain_checkpoint(
         if entry.path:
             take(resolve_path(entry.path), None)
             return destination
-        problems = try_sources(entry, downloads, take, download)
+        problems = try_sources(entry, downloads, take, download, cache)
         if len(entry.origins) == len(problems) == 1 and not isinstance(problems[0], DownloadError):
             raise problems[0]  # this error already includes the file name
         if problems:
@@ -410,7 +430,11 @@ def retry_of(origin: Origin, entry: Checkpoint, last: Retry = DEFAULT_RETRY) -> 
 
 
 def try_sources(
-    entry: Checkpoint, downloads: Path, take: Callable[[Path, str | None], None], download: Callable[[Origin], None]
+    entry: Checkpoint,
+    downloads: Path,
+    take: Callable[[Path, str | None], None],
+    download: Callable[[Origin], None],
+    cache: Path | None = None,
 ) -> list[SupError]:
     """Try the user's copies of a checkpoint and then its download sources, until one succeeds.
 
@@ -419,6 +443,7 @@ def try_sources(
         downloads: folder of downloaded files.
         take: processes a local copy, given its path and, for an archive, the name of the checkpoint's member.
         download: processes a download source. Both functions raise a SupError if they fail.
+        cache: another folder of downloads, which is searched after ``downloads``.
 
     Returns:
         The errors of all attempts, or an empty list if an attempt succeeded.
@@ -427,7 +452,10 @@ def try_sources(
     # Sources whose files are already in `downloads` are tried before any that need a download.
     present = [origin for origin in entry.origins if (downloads / origin.file.name).exists()]
     absent = [origin for origin in entry._download_order() if origin not in present]
-    attempts += [partial(download, origin) for origin in present + absent]
+    attempts += [partial(download, origin) for origin in present]
+    if cache is not None and cache.absolute() != downloads.absolute():
+        attempts += [partial(take, file, member) for file, member in _cached_copies(entry, cache)]
+    attempts += [partial(download, origin) for origin in absent]
 
     problems = []
     for attempt in attempts:
@@ -457,13 +485,53 @@ def take_checkpoint(
     if not member:
         shutil.copyfile(file, target)
 
-    if read is None:
+    if read is not None:
+        with _blaming(file, target):
+            read(target)
+
+
+def try_checkpoint(
+    entry: Checkpoint, file: Path, checkpoint: Path, trial: Callable[[Path], None] | None, downloads: Path
+) -> None:
+    """Run the trial of a checkpoint that was taken from ``file``, unless a hash vouches for it; record a success."""
+    # A path or an address on the Hub is the user's own choice, and not a name that stands for particular weights.
+    is_chosen_by_user = entry.path is not None or entry.label.startswith(HUB)
+    if trial is None or is_chosen_by_user or _has_published_hash(entry, file):
         return
+    digest = sha256(checkpoint)
+    if _read_pins(downloads / PINS).get(entry.label) == digest:
+        return
+    with _blaming(file, checkpoint):
+        trial(checkpoint)
+    _pin(downloads, entry.label, digest)
+
+
+def _has_published_hash(entry: Checkpoint, file: Path) -> bool:
+    """Return whether the registry lists a hash of the checkpoint or of its tensors, or the hash of ``file``."""
+    if entry.sha256 or getattr(entry, "tensors", None):
+        return True
+    hashes = tuple(origin.file.sha256 for origin in entry.origins if origin.file.sha256)
+    return bool(hashes) and sha256(file).startswith(hashes)
+
+
+@contextmanager
+def _blaming(file: Path, copy: Path) -> Iterator[None]:
+    """Make the errors about a temporary copy refer to the file that it was taken from."""
     try:
-        read(target)
+        yield
     except SupError as error:
-        reason = str(error).replace(str(target), str(file))
+        reason = str(error).replace(str(copy), str(file))
         raise SupError(f"{reason}; replace or delete it") from None
+
+
+def _cached_copies(entry: Checkpoint, cache: Path) -> list[tuple[Path, str | None]]:
+    """Like :func:`own_copies`, and also the files that were downloaded to ``cache``."""
+    copies = own_copies(entry, cache)
+    for origin in entry.origins:
+        file = cache / origin.file.name
+        if find_problem(file, Expected(origin.file.sha256, origin.file.size)) is None:
+            copies.append((file, origin.member))
+    return list(dict.fromkeys(copies))
 
 
 def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | None]]:

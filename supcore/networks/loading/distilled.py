@@ -5,7 +5,7 @@ not matter. Unpacking multiplies each value once in float32, which yields bit-id
 """
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -29,7 +29,9 @@ _MOST_EXACT = 4096  # tensors up to this size stay in float32: rounding hurts th
 _State = Mapping[str, Tensor]
 
 
-def obtain_weights(entry: WeightsEntry, destination: Path, downloads: Path) -> Path:
+def obtain_weights(
+    entry: WeightsEntry, destination: Path, downloads: Path, trial: Callable[[Path], None], cache: Path | None = None
+) -> Path:
     """Write a registry entry's checkpoint to ``destination``, like :func:`~supcore.data.download.obtain_checkpoint`.
 
     Distilled weights are unpacked. For distilled weights and teachers, the written bytes do not depend on which file
@@ -39,15 +41,16 @@ def obtain_weights(entry: WeightsEntry, destination: Path, downloads: Path) -> P
         SupError: no source contains the expected tensors, or the file of the distilled weights is damaged.
     """
     read = partial(checked_tensors, entry)
+    obtain = partial(obtain_checkpoint, entry, downloads=downloads, read=read, trial=trial, cache=cache)
     if not entry.tensors and not entry.student:
-        return obtain_checkpoint(entry, destination, downloads=downloads, read=read)
+        return obtain(destination)
 
     state: _State = {}
     header: dict[str, Any] = {}
     with atomic_path(destination) as unfinished:
         if entry.tensors:
             try:
-                state = _floating(read(obtain_checkpoint(entry, unfinished, downloads=downloads, read=read)))
+                state = _floating(read(obtain(unfinished)))
             except SupError as error:
                 raise SupError(f"{error}; {entry.tensors.remedy(downloads)}") from None
         if entry.student:

@@ -3,17 +3,17 @@
 import atexit
 import logging
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
 import torch
 
 from supcore.data.download.obtain import checkpoint_place, find_copy, obtain_checkpoint, obtained_file
-from supcore.data.download.registry import hub_weights
+from supcore.data.download.registry import WeightsEntry, hub_weights
 from supcore.errors import SupError
 from supcore.networks.base import StereoNetwork
 from supcore.networks.custom.builders import check_conventions
@@ -27,6 +27,7 @@ from supcore.networks.spec.known_files import unpacked_name
 from supcore.networks.spec.missing_options import has_tensors, lacking_options, warn_of_lacking_options
 from supcore.networks.spec.origin_and_options import origin_of, record_chosen_options, record_origin, with_arguments
 from supcore.networks.spec.resolution import SAVED_WITH, NetworkSpec, examined
+from supcore.networks.spec.stereo_match import check_match
 from supcore.networks.spec.weights import WeightsKind
 from supcore.utils.files.tensors import existing
 from supcore.utils.imports import make_own_code_importable
@@ -111,6 +112,41 @@ def overlooked_options(network: StereoNetwork, spec: NetworkSpec) -> dict[str, A
     return lacking_options(network, origin.options, with_arguments(spec.options))
 
 
+def check_download(spec: NetworkSpec, entry: WeightsEntry, path: Path) -> None:
+    """Raise an error unless the network matches a bundled stereo pair with the checkpoint at ``path``.
+
+    The registered options are tried first, so that a user's unsuitable options cannot discredit a correct file.
+    """
+    registered = entry.network_options(as_published=False)
+    candidates = [registered] if spec.options == registered else [registered, spec.options]
+    misfits, mismatches = [], []
+    # Only the first load of a file has a trial, which must not change the random numbers of the caller.
+    with torch.random.fork_rng(devices=[]):
+        for options in candidates:
+            try:
+                network = _with_checkpoint(spec, options, path)
+            except SupError as error:
+                misfits.append(error)
+                continue
+            try:
+                check_match(network, f"{path}: not the weights of {entry.label}")
+            except SupError as error:
+                mismatches.append(error)
+            else:
+                return
+    raise (mismatches or misfits)[-1]
+
+
+def _with_checkpoint(spec: NetworkSpec, options: Mapping[str, Any], path: Path) -> StereoNetwork:
+    """Build the architecture of ``spec`` on the CPU with other options, and load a checkpoint."""
+    plain = NetworkSpec(spec.architecture, spec.weights, given=options, is_planned=spec.is_planned)
+    if spec.architecture.is_onnx:
+        return build(replace(plain, given={**options, "path": str(path)}), "cpu")
+    network = build(plain, "cpu", awaits_weights=True)
+    load_as_built(network, path, None, "")
+    return network.eval()
+
+
 def _check_file(path: Path) -> None:
     """Raise an error unless the path is a readable file."""
     if os.path.isdir(path):  # noqa: PTH112, because Path.is_dir raises an error for an inaccessible path
@@ -128,7 +164,7 @@ def _checkpoint(spec: NetworkSpec, downloads: Path) -> Iterator[Path]:
     # For weights that are stored as a difference, the unpacked file contains only the pretrained base weights.
     content = "pretrained" if entry.difference else spec.weights.name
     with checkpoint_place(downloads, unpacked_name(spec.architecture, content)) as path:
-        yield obtain_weights(entry, path, downloads)
+        yield obtain_weights(entry, path, downloads, partial(check_download, spec, entry))
 
 
 def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
@@ -187,7 +223,7 @@ def _load_released_onnx(spec: NetworkSpec, device: Device, downloads: Path) -> S
         path = spec.weights.path
         if path is None:
             path = stack.enter_context(checkpoint_place(downloads, unpacked_name(spec.architecture, spec.weights.name)))
-            obtain_checkpoint(entry, path, downloads=downloads)
+            obtain_checkpoint(entry, path, downloads=downloads, trial=partial(check_download, spec, entry))
             if not path.is_relative_to(downloads):
                 # Checkpoints store this path as an option, so prefer a permanent path to a temporary one.
                 path = find_copy(entry, downloads / "checkpoints") or find_copy(entry, downloads) or path

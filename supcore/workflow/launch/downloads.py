@@ -11,11 +11,22 @@ from dataclasses import dataclass
 from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Any
 
 from supcore.data.download.datasets import OPEN_DATASETS, obtain_dataset
-from supcore.data.download.obtain import DownloadError, checked_file, retry_of, take_checkpoint, try_sources
+from supcore.data.download.obtain import (
+    DownloadError,
+    checked_file,
+    retry_of,
+    take_checkpoint,
+    try_checkpoint,
+    try_sources,
+)
 from supcore.data.download.registry import Checkpoint, Origin, Registry, WeightsEntry
 from supcore.errors import SupError, file_errors
+from supcore.networks.loading.pretrained import default_cache
+from supcore.networks.spec.resolution import planned_spec
+from supcore.networks.spec.weights import Weights, WeightsKind
 from supcore.utils.files.package_files import resolve_path
 from supcore.workflow.planning.plan import Plan
 
@@ -36,11 +47,13 @@ class Need:
         checkpoint: the description and download locations of the file.
         results: the results that depend on the file.
         entries: the key paths of the configuration entries that need the file, such as ``("networks", "anynet")``.
+        network: for weights, the description of their network, as in the param ``network`` of a rule.
     """
 
     checkpoint: Checkpoint
     results: Sequence[str]
     entries: Sequence[tuple[str, ...]] = ()
+    network: Mapping[str, Any] | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -105,7 +118,7 @@ def fetch_all(needs: Sequence[Need], downloads: Path) -> None:
         if isinstance(need, DatasetNeed):
             problem = _dataset_problem(need, downloads)
         else:
-            problem = _problem(need.checkpoint, downloads, failures)
+            problem = _problem(need, downloads, failures)
         if problem:
             lines.append(f"  {need.checkpoint.label}, required for {_some(need.results)}: {problem}")
             missing.append(need)
@@ -122,15 +135,18 @@ def _dataset_problem(need: DatasetNeed, downloads: Path) -> str | None:
     return None
 
 
-def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, DownloadError]) -> str | None:
+def _problem(need: Need, downloads: Path, failures: dict[str, DownloadError]) -> str | None:
     """Obtain a checkpoint, and return an error message or None. Failed downloads are added to ``failures``."""
+    checkpoint = need.checkpoint
     if checkpoint.path:
         is_there = os.access(resolve_path(checkpoint.path), os.F_OK)
         return None if is_there else f"{checkpoint.path} does not exist"
 
     def check(file: Path, member: str | None) -> None:
         with file_errors("no temporary folder", "set TMPDIR"), tempfile.TemporaryDirectory() as folder:
-            take_checkpoint(checkpoint, file, member, Path(folder, "checkpoint"), _reader(checkpoint))
+            copy = Path(folder, "checkpoint")
+            take_checkpoint(checkpoint, file, member, copy, _reader(checkpoint))
+            try_checkpoint(checkpoint, file, copy, _trial(need), downloads)
 
     def download(origin: Origin) -> None:
         if origin.file.name in failures:
@@ -142,7 +158,7 @@ def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, Downlo
             raise
         check(file, origin.member)
 
-    errors = try_sources(checkpoint, downloads, check, download)
+    errors = try_sources(checkpoint, downloads, check, download, default_cache() if need.network else None)
     if not errors:
         return None
     problem = checkpoint._failure_text(errors, downloads)
@@ -160,6 +176,20 @@ def _reader(checkpoint: Checkpoint) -> Callable[[Path], object] | None:
     from supcore.networks.loading.distilled import checked_tensors
 
     return partial(checked_tensors, checkpoint)
+
+
+def _trial(need: Need) -> Callable[[Path], None] | None:
+    """Return the function that tests weights on a bundled pair; None for other files, and without PyTorch."""
+    entry, network = need.checkpoint, need.network
+    if network is None or not isinstance(entry, WeightsEntry) or find_spec("torch") is None:
+        return None
+
+    def trial(path: Path) -> None:
+        from supcore.networks.spec.loader import check_download  # imports PyTorch, which most files do not need
+
+        check_download(planned_spec(network, Weights(WeightsKind.RELEASE)), entry, path)
+
+    return trial
 
 
 def _some(results: Sequence[str]) -> str:

@@ -128,7 +128,10 @@ class Fetching:
         for job in jobs:
             if kind_of(job) in _DOWNLOADS:
                 released = needed_checkpoint(self._plan, _DOWNLOADS[kind_of(job)], job.wildcards)
-                needs.append(Need(released, _dependent_results(job), _needing_entries(job)))
+                network = None
+                if kind_of(job) == "downloaded weights":
+                    network = self._plan.built(job.wildcards["network"], job.wildcards["weights"])
+                needs.append(Need(released, _dependent_results(job), _needing_entries(job), network))
         # Check every job that reads the pairs, because the folder may have been deleted after its manifest was written.
         for dataset in self._plan.fetched_datasets:
             readers = [job for job in jobs if self._reads_dataset(job, dataset)]

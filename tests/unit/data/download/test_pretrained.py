@@ -5,14 +5,17 @@ import json
 import os
 import subprocess
 import sys
+from dataclasses import asdict
 
 import pytest
 import torch
 import yaml
 
-from supcore.networks import load_pretrained
+from supcore.errors import SupError
+from supcore.networks import build_network, load_pretrained
 from supcore.networks.loading.pretrained import default_cache
 from supcore.networks.spec import loader
+from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.conftest import SMALL
 from tests.unit.data.download.conftest import digest, zipped
@@ -76,6 +79,47 @@ def test_the_unpacked_file_runs_as_its_name_does(registry, tmp_path):
         assert not doubts
 
 
+@pytest.fixture
+def unhashed(server, tmp_path):
+    """A registry whose weights have no hash. The first source has random ones, and the mirror has trained ones."""
+    trained = load_pretrained("psmnet", "demo")
+    options = asdict(trained.options)
+    files = {}
+    for name, network in (("random.tar", build_network("psmnet", **options)), ("trained.tar", trained)):
+        torch.save(network.state_dict(), tmp_path / name)
+        files[name] = {"url": server.serve(f"/{name}", (tmp_path / name).read_bytes()), "license": "MIT"}
+    weights = {
+        "random": {"file": "random.tar"},
+        "mirrored": {"file": "random.tar", "mirrors": [{"file": "trained.tar"}]},
+    }
+    path = tmp_path / "unhashed.yaml"
+    path.write_text(yaml.safe_dump({"files": files, "weights": {"psmnet": weights}}))
+    return {"registry": path, **options}
+
+
+def test_weights_without_a_hash_must_match_a_stereo_pair(unhashed, downloads):
+    refusal = r"random.tar: not the weights of psmnet/random: .* matches only 0 % .*; replace or delete it$"
+    with pytest.raises(SupError, match=refusal):
+        load_pretrained("psmnet", "random", cache=downloads, **unhashed)
+    assert not (downloads / "pinned.json").exists()
+
+    # A hash that was recorded without this test vouches for nothing.
+    write_json(downloads / "pinned.json", {"random.tar": sha256(downloads / "random.tar")})
+    with pytest.raises(SupError, match=refusal):
+        load_pretrained("psmnet", "random", cache=downloads, **unhashed)
+
+
+def test_the_next_source_replaces_weights_that_do_not_match(unhashed, downloads):
+    numbers = []
+    for _ in ("with the trial", "without it"):
+        torch.manual_seed(0)
+        network = load_pretrained("psmnet", "mirrored", cache=downloads, **unhashed)
+        numbers.append(torch.rand(1))
+    torch.testing.assert_close(network.state_dict(), load_pretrained("psmnet", "demo").state_dict(), atol=0, rtol=0)
+    assert numbers[0] == numbers[1]
+    assert set(read_json(downloads / "pinned.json")) == {"trained.tar", "psmnet/mirrored"}
+
+
 LOAD = """
 import ctypes, json, os, struct, sys
 if os.getuid() == 0:  # permissions hold for root only without capabilities; 0x20080522 is capset's version 3
@@ -91,6 +135,7 @@ def test_a_full_cache_may_be_read_only(registry, downloads, tmp_path):
     load_pretrained("psmnet", "released", cache=downloads, registry=registry, **REST)
     content = yaml.safe_load(registry.read_text())
     del content["files"]["a.zip"]["sha256"]
+    content["weights"]["psmnet"]["released"]["sha256"] = sha256(downloads / "checkpoints/psmnet_released.checkpoint")
     registry.write_text(yaml.safe_dump(content))
     for path in (downloads, *downloads.rglob("*")):
         path.chmod(path.stat().st_mode & 0o555)
