@@ -10,6 +10,7 @@ from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
 from supcore.benchmark.version import LAST_RELEASES, VERSION, retired_protocol
 from supcore.errors import SupError
 from supcore.utils.files import write_json
+from supcore.utils.files.private_paths import without_private_paths
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.networks import load_network
@@ -64,7 +65,7 @@ with job(snakemake) as running:
     running.repeat_warnings([Path(files.manifest).with_suffix(".json")])
     if running.settings.get("warnings"):
         row["doubts"] = list(running.settings["warnings"])
-    write_json(snakemake.output.row, row)
+    write_json(snakemake.output.row, without_private_paths(row))
     for warning in row["warnings"]:
         running.warn(f"{wildcards.network} on {wildcards.dataset}: {warning}")
     if row["convergence"] == "growing":

@@ -17,6 +17,7 @@ from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
 from supcore.perturbation.compact import FORMAT, digest_of, unpacked
 from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors
 
 POOL = "pool"  # the `source` of a perturbation from the pool
@@ -91,7 +92,7 @@ class PoolEntry:
 
     def save(self, folder: Path) -> None:
         """Write the perturbation to :attr:`file_name` in a folder."""
-        write_tensors(folder / self.file_name, self.tensors, self.header)
+        write_tensors(folder / self.file_name, self.tensors, without_private_paths(self.header))
 
 
 def read_entry(path: Path, source: str = POOL) -> PoolEntry:

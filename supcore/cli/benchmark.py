@@ -36,6 +36,7 @@ from supcore.cli.common.reproduction_commands import add_commands, training_comm
 from supcore.cli.common.streams import is_streaming, log_line, pluralize, say_written
 from supcore.errors import SupError
 from supcore.networks.spec.architecture import Architecture
+from supcore.utils.files.private_paths import without_private_paths
 
 if TYPE_CHECKING:
     from supcore.benchmark.result import BenchmarkResult
@@ -227,7 +228,7 @@ def benchmark(
         add_commands(result, network, weights, proofs)
         results.append(result)
     if output:
-        write_json(output, results[0] if len(results) == 1 else results)
+        write_json(output, without_private_paths(results[0] if len(results) == 1 else results))
     for checkpoint in checkpoints:
         with suppress(OSError):  # the checkpoint is missing if it could not be written
             checkpoint.unlink()

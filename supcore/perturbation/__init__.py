@@ -16,6 +16,7 @@ from torch import Tensor
 from supcore.errors import SupError, sanitized
 from supcore.perturbation.compact import FORMAT, digest_of, unpacked
 from supcore.utils.files import atomic_path
+from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
 from supcore.utils.validation.inputs import PairCheck
 
@@ -214,7 +215,7 @@ class StereoPerturbation:
         tiles = {view: getattr(self, view).detach().cpu() for view in ("left", "right")}
         header = {name: getattr(self, name) for name in ("epsilon", "image_size", "train_step")}
         if is_ours:
-            write_tensors(path, tiles, {**header, **self._header, **(metadata or {})})
+            write_tensors(path, tiles, without_private_paths({**header, **self._header, **(metadata or {})}))
             return
         views = {f"perturb{number}_state_dict": {"weights": tile} for number, tile in enumerate(tiles.values())}
         buffer = io.BytesIO()  # if torch.save cannot write to a file, it raises a RuntimeError instead of an OSError

@@ -30,6 +30,7 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.missing_options import warn_of_lacking_options
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
 from supcore.networks.third_party import ThirdPartyState
+from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
@@ -46,6 +47,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     If the network was built by :func:`~supcore.networks.build_network`, the header stores its name and options, so that
     :func:`~supcore.networks.load_pretrained` can rebuild it. ``metadata`` is added to the header. For weights that were
     loaded from a fine-tuned file, the header keeps the hashes of the original weights and of the training pairs.
+    Paths in the header are made relative, or replaced by placeholders if they leave the working directory.
 
     Raises:
         SupError: the weights are not finite. An existing file at ``path`` is left unchanged.
@@ -75,7 +77,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     part = f"{third_party.saved_part}." if third_party.saved_part else ""
     state = {name.removeprefix(part): value for name, value in state.items() if name.startswith(part)}
     tensors = {name: value for name, value in state.items() if isinstance(value, Tensor)}
-    write_tensors(path, tensors, header | header_for(state))
+    write_tensors(path, tensors, without_private_paths(header) | header_for(state))
 
 
 def _storable(options: Any) -> dict[str, Any]:

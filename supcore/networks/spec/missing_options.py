@@ -19,6 +19,7 @@ from supcore.networks.spec.known_files import recognize
 from supcore.networks.spec.origin_and_options import chosen_options, with_arguments
 from supcore.networks.spec.resolution import SAVED_WITH, as_keywords, stated_network
 from supcore.networks.spec.weights import LazyRegistry
+from supcore.utils.files.private_paths import PLACEHOLDER, without_private_paths
 from supcore.utils.files.tensors import is_safetensors
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -114,5 +115,6 @@ def _releases() -> LazyRegistry:
 
 
 def _as_stored(value: Any) -> Any:
-    """Round-trip a value through JSON, as in a file header, so that tuples compare equal to lists."""
-    return json.loads(json.dumps(value, default=str))
+    """Return a value as a file header has it, with lists for tuples, and without a user's folders."""
+    text = json.dumps(without_private_paths(value), default=str)
+    return json.loads(PLACEHOLDER.sub("FOLDER", text))

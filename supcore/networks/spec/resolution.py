@@ -16,8 +16,10 @@ from supcore.networks.spec.advice import advice
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.header import read_header
 from supcore.networks.spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
+from supcore.networks.spec.origin_and_options import with_arguments
 from supcore.networks.spec.weights import LazyRegistry, Weights, WeightsKind, configured_weights
 from supcore.utils.files.package_files import resolve_path
+from supcore.utils.files.private_paths import PLACEHOLDER
 from supcore.utils.runtime.provenance import network_options
 from supcore.utils.validation.plausibility import FailedCheck
 
@@ -202,6 +204,9 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
             raise SupError(problem)
         return _with_doubt(spec, FailedCheck(problem)), {}  # the workflow accepts any weights that fit the network
 
+    for option, value in with_arguments(saved).items():
+        if PLACEHOLDER.search(json.dumps(value)) and option not in with_arguments(spec.options):
+            raise SupError(f"{path}: omits the private folder in its option {sanitized(option)}; specify this option")
     if "factor" in spec.options:  # the stored reference_width is only valid with the stored factor
         saved = {option: value for option, value in saved.items() if option != "reference_width"}
     if not spec.is_planned:

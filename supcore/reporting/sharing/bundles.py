@@ -1,5 +1,6 @@
 """Pack the results of a run into one archive: an RO-Crate 1.1, whose metadata describe every file."""
 
+import hashlib
 import json
 import mimetypes
 import os
@@ -12,7 +13,8 @@ from typing import Any
 import yaml
 
 from supcore import __version__
-from supcore.utils.files import atomic_path, sha256
+from supcore.utils.files import atomic_path
+from supcore.utils.files.private_paths import PathMask, folders_of_run
 
 CONFIGURATION = "configuration.yaml"
 METADATA = "ro-crate-metadata.json"
@@ -20,6 +22,7 @@ METADATA = "ro-crate-metadata.json"
 _CONTEXT = ["https://w3id.org/ro/crate/1.1/context", {"sha256": "https://w3id.org/ro/terms/workflow-run#sha256"}]
 # Media types that `mimetypes` cannot guess from the file extension.
 _FORMATS = {".safetensors": "application/vnd.safetensors", ".md": "text/markdown", ".tex": "application/x-tex"}
+_TEXTS = (".csv", ".html", ".md", ".tex", ".txt")
 _EARLIEST = (1980, 1, 1, 0, 0, 0)  # the earliest zip timestamp; a fixed date makes archives reproducible
 
 
@@ -28,11 +31,12 @@ def write_bundle(
 ) -> int:
     """Write an archive with a run's files, its configuration, and metadata that includes every file's hash.
 
+    Private paths are removed from the text files, the configuration and the names of files outside ``root``.
+
     Args:
         path: where to write the zip archive.
         files: results, their provenance and SUPs.
-        root: the folder that archive names are relative to. For files outside this folder, ``..`` is removed from the
-            name.
+        root: the folder that archive names are relative to.
         configuration: the complete configuration of the run.
 
     Returns:
@@ -42,28 +46,43 @@ def write_bundle(
         SupError: the archive cannot be written.
         OSError: a file cannot be read.
     """
-    file_of_name = {}
-    for path_text in sorted(map(str, files)):
-        parts = Path(os.path.relpath(path_text, root)).parts
-        name = "/".join(part for part in parts if part != "..")
-        file_of_name[name] = Path(path_text)
-
-    # Round-trip through JSON, because YAML would write a repeated list as an alias, which is hard to read.
-    plain_configuration = json.loads(json.dumps(configuration))
-    configuration_text = yaml.safe_dump(plain_configuration, sort_keys=True, allow_unicode=True)
+    mask = PathMask(folders_of_run(configuration))
+    contents = {}
+    newest = 0.0
+    for file in sorted(map(Path, files)):
+        contents[_name(file, root, mask)] = _shared_content(file, mask)
+        newest = max(newest, file.stat().st_mtime)
+    configuration_text = yaml.safe_dump(mask.value(configuration), sort_keys=True, allow_unicode=True)
 
     # Date the run by its newest file, so that the same files produce a byte-identical archive.
-    descriptions = [_described(name, file) for name, file in file_of_name.items()]
-    newest = max((file.stat().st_mtime for file in file_of_name.values()), default=0.0)
+    descriptions = [_described(name, content) for name, content in contents.items()]
     metadata = crate(descriptions, datetime.fromtimestamp(newest, UTC))
     metadata_text = json.dumps(metadata, indent=2) + "\n"
 
     with atomic_path(path) as temporary, zipfile.ZipFile(temporary, "w", zipfile.ZIP_DEFLATED) as archive:
         _add(archive, METADATA, metadata_text)
         _add(archive, CONFIGURATION, configuration_text)
-        for name, file in file_of_name.items():
-            _add(archive, name, file.read_bytes())
-    return len(file_of_name)
+        for name, content in contents.items():
+            _add(archive, name, content)
+    return len(contents)
+
+
+def _name(file: Path, root: str | Path, mask: PathMask) -> str:
+    """Return a file's name in the archive."""
+    relative = Path(os.path.relpath(file, root))
+    return mask.path(file) if ".." in relative.parts else relative.as_posix()
+
+
+def _shared_content(file: Path, mask: PathMask) -> bytes:
+    """Return the content of a file, without private paths if it is text."""
+    content = file.read_bytes()
+    if file.suffix == ".json":
+        values = json.loads(content)
+        shared = mask.value(values)
+        return content if shared == values else (json.dumps(shared, indent=2) + "\n").encode()
+    if file.suffix in _TEXTS:
+        return mask.text(content.decode(), keeps_links=file.suffix == ".html").encode()
+    return content
 
 
 def _add(archive: zipfile.ZipFile, name: str, content: str | bytes) -> None:
@@ -117,18 +136,13 @@ def crate(files: list[dict[str, Any]], published: datetime) -> dict[str, Any]:
     return {"@context": _CONTEXT, "@graph": [descriptor, dataset, terms, run, software, configuration, *files]}
 
 
-def _described(name: str, file: Path) -> dict[str, Any]:
-    """Return the RO-Crate metadata entry of one file.
-
-    Args:
-        name: its name in the archive.
-        file: its path on the disk.
-    """
-    file_format = _FORMATS.get(file.suffix) or mimetypes.guess_type(name)[0] or "application/octet-stream"
+def _described(name: str, content: bytes) -> dict[str, Any]:
+    """Return the RO-Crate metadata entry of the file that has this name in the archive."""
+    file_format = _FORMATS.get(Path(name).suffix) or mimetypes.guess_type(name)[0] or "application/octet-stream"
     return {
         "@id": name,
         "@type": "File",
         "encodingFormat": file_format,
-        "contentSize": str(file.stat().st_size),
-        "sha256": sha256(file),
+        "contentSize": str(len(content)),
+        "sha256": hashlib.sha256(content).hexdigest(),
     }

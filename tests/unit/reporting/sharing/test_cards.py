@@ -181,8 +181,9 @@ def test_an_archive_describes_every_file_and_the_same_files_give_the_same_bytes(
     for file, content in ((table, b"a,b\n1,2\n"), (sup, b"tiles")):
         file.parent.mkdir(parents=True)
         file.write_bytes(content)
-    assert write_bundle(results / "a.zip", [table, sup], results, {"seed": 0, "image_size": (64, 128)}) == 2
-    write_bundle(results / "b.zip", [sup, table], results, {"image_size": (64, 128), "seed": 0})
+    folders = {"shared": str(tmp_path / "shared")}
+    assert write_bundle(results / "a.zip", [table, sup], results, {"pathvars": folders, "image_size": (64, 128)}) == 2
+    write_bundle(results / "b.zip", [sup, table], results, {"image_size": (64, 128), "pathvars": folders})
     assert (results / "a.zip").read_bytes() == (results / "b.zip").read_bytes()
 
     with zipfile.ZipFile(results / "a.zip") as archive:
@@ -190,7 +191,7 @@ def test_an_archive_describes_every_file_and_the_same_files_give_the_same_bytes(
     metadata = json.loads(contents.pop("ro-crate-metadata.json"))["@graph"]
     graph = {entity["@id"]: entity for entity in metadata}
     assert len(graph) == len(metadata)
-    assert yaml.safe_load(contents["configuration.yaml"]) == {"seed": 0, "image_size": [64, 128]}
+    assert yaml.safe_load(contents["configuration.yaml"]) == {"pathvars": {"shared": "shared"}, "image_size": [64, 128]}
     assert set(contents) == {"configuration.yaml", "tables/transfer.csv", "shared/sups/sup.safetensors"}
     assert {part["@id"] for part in graph["./"]["hasPart"]} == set(contents)
     assert {part["@id"] for part in graph["#run"]["result"]} == set(contents) - {"configuration.yaml"}
