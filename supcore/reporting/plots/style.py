@@ -151,6 +151,8 @@ def save_figure(figure: Figure, paths: Iterable[str | Path]) -> None:
     Raises:
         SupError: the suffix is not supported, or the file cannot be written.
     """
+    for title in figure.texts:
+        title.set_wrap(True)  # a title that is wider than the figure would be cut off
     for path in map(Path, paths):
         if path.suffix not in _METADATA:
             raise SupError(f"{path}: figures are written as .pdf, .png or .svg; choose one of these suffixes")
