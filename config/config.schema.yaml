@@ -27,6 +27,7 @@ properties:
       With `benchmark: supcore benchmark 3`, the factor that scales the budget of the benchmark's attacks, like
       `supcore benchmark --effort`. The default is 1.
     $ref: "#/$defs/positive"
+    maximum: 1000
   seed:
     description: >-
       Base random seed of the run. The same configuration and seed produce byte-identical results, provided that the CPU
@@ -105,7 +106,7 @@ properties:
     description: >-
       Folder for downloaded files. Pretrained weights are not downloaded if this folder already contains a copy, which
       can be in a subfolder or behind a symbolic link. If the weights registry lists the file's hash and size, the copy
-      can have any file name.
+      can have any file name. The cache of the library, `~/.cache/supcore`, is searched for weights, too.
     $ref: "#/$defs/path"
     default: downloads
   published:
@@ -342,7 +343,7 @@ properties:
         type: [array, "null"]
         minItems: 2
         maxItems: 2
-        items: {$ref: "#/$defs/count"}
+        items: {$ref: "#/$defs/side"}
       step_rule:
         description: >-
           Optimizer that updates the SUP. `multistart` is the most reliable: it optimizes several initializations, and
@@ -387,7 +388,7 @@ properties:
         exclusiveMaximum: 1
       batch:
         description: Number of stereo pairs per optimization step.
-        $ref: "#/$defs/count"
+        $ref: "#/$defs/batch"
         default: 2
       steps:
         description: >-
@@ -395,6 +396,7 @@ properties:
           total over all starts, and `null` means 144.
         type: [integer, "null"]
         minimum: 1
+        maximum: 10000000
         default: null
       further_steps:
         description: >-
@@ -403,6 +405,7 @@ properties:
           If the key is omitted, or an overlay sets it to `null`, all SUPs are initialized with zeros.
         type: [integer, "null"]
         minimum: 1
+        maximum: 10000000
       store_clean:
         description: >-
           If `true`, the clean predictions for the training pairs are computed once per network and stored, instead of
@@ -450,7 +453,7 @@ properties:
     properties:
       batch:
         description: Number of stereo pairs per forward pass.
-        $ref: "#/$defs/count"
+        $ref: "#/$defs/batch"
         default: 1
       metrics:
         description: >-
@@ -729,7 +732,10 @@ properties:
     additionalProperties: false
 
 $defs:
-  count: {type: integer, minimum: 1}
+  # The upper limits are those of supcore/utils/validation/limits.py.
+  count: {type: integer, minimum: 1, maximum: 10000000}
+  batch: {type: integer, minimum: 1, maximum: 4096}
+  side: {type: integer, minimum: 1, maximum: 16384}
   positive: {type: number, exclusiveMinimum: 0}
   share: {type: number, exclusiveMinimum: 0, maximum: 1}
   probability: {type: number, minimum: 0, maximum: 1}
@@ -746,7 +752,7 @@ $defs:
     minItems: 1
     uniqueItems: true
     items: {type: number, minimum: 1.0e-10, maximum: 1}  # paths have room for ten decimals
-  seeds: {type: array, minItems: 1, uniqueItems: true, items: {type: integer, minimum: 0}}
+  seeds: {type: array, minItems: 1, maxItems: 1000, uniqueItems: true, items: {type: integer, minimum: 0}}
   name: {type: string, pattern: "^[A-Za-z0-9_-]+$"}
   path: {type: string, minLength: 1, pattern: '^[^\x00-\x1f]+$'}  # no control characters
   names:
@@ -754,7 +760,7 @@ $defs:
     minItems: 1
     uniqueItems: true
     items: {$ref: "#/$defs/name"}
-  size: {type: array, minItems: 2, maxItems: 2, items: {$ref: "#/$defs/count"}}  # height, width
+  size: {type: array, minItems: 2, maxItems: 2, items: {$ref: "#/$defs/side"}}  # height, width
   split_reference:
     type: object
     additionalProperties: false
@@ -784,7 +790,7 @@ $defs:
         $ref: "#/$defs/count"
       batch:
         description: Number of stereo pairs per step, in total over all processes.
-        $ref: "#/$defs/count"
+        $ref: "#/$defs/batch"
       processes:
         description: >-
           Number of processes among which each batch is divided. With `device: cuda`, each process uses one GPU. The

@@ -9,6 +9,7 @@ from torch import Tensor
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.networks.spec.bare_modules import check_network
+from supcore.utils.validation.limits import LONGEST_SIDE, check_limit
 
 Sides = tuple[int, int]
 
@@ -76,3 +77,4 @@ def check_crop_size(crop_size: object) -> None:
     sides = crop_size if isinstance(crop_size, tuple | list) else ()
     if len(sides) != 2 or not all(isinstance(side, Integral) and int(side) > 0 for side in sides):
         raise SupError(f"crop_size must be (height, width) in pixels, got {crop_size!r}")
+    check_limit("crop_size", crop_size, LONGEST_SIDE)

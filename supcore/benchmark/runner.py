@@ -47,11 +47,13 @@ from supcore.networks.base import precision_of
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of
+from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.plain_numbers import to_builtin
 from supcore.utils.process.default_device import cpu_as_default
 from supcore.utils.runtime.device import forked_random_state, seed_everything
 from supcore.utils.runtime.resume import OWN_CODE_KEY, network_identity
 from supcore.utils.runtime.stage_versions import versions_of
+from supcore.utils.validation.limits import MOST_EFFORT, check_limit
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 
 CHECKED_PAIRS = 4
@@ -208,7 +210,8 @@ def benchmark(
     result["checks"] = numbers
     result["conditions"] = {"benchmark": VERSION, "pairs": chosen.identity}
     result["seed"] = seed
-    return result
+    shared: BenchmarkResult = without_private_paths(result)
+    return shared
 
 
 def _chosen_pairs(pairs: Any, read: Callable[[Any], Sequence[Any]] | None) -> BenchmarkPairs:
@@ -232,6 +235,7 @@ def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) ->
     check_protocol(protocol)
     if not 0 < effort < math.inf:
         raise SupError(f"effort {effort}: must be a number above 0; the default is 1")
+    check_limit("effort", effort, MOST_EFFORT)
     if isinstance(pool, str | Path):
         raise SupError(f"pool {pool}: must be a list of files or folders; put it in brackets")
 

@@ -33,6 +33,7 @@ from supcore.data.manifest import CROP, StereoSample
 from supcore.data.plausibility import views_of, warn_of_doubts
 from supcore.errors import SupError
 from supcore.utils.files.package_files import resolve_path
+from supcore.utils.validation.limits import LONGEST_SIDE, check_limit
 from supcore.utils.validation.plausibility import report_failed_checks
 
 logger = logging.getLogger(__name__)
@@ -86,6 +87,7 @@ class StereoDataset(Dataset[StereoPair]):
         keep_in_memory: bool = False,
         known: Known | None = None,
     ) -> None:
+        check_limit("image_size", image_size, LONGEST_SIDE)
         self.samples = list(samples)
         self.image_size = image_size
         self._memory: dict[int, _KeptPair] | None = {} if keep_in_memory else None

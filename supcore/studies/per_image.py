@@ -17,6 +17,7 @@ from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import Study
 from supcore.studies.study_plan import COMMON_KEYS, Drawing
 from supcore.utils.imports import LazyModule
+from supcore.utils.validation.limits import MOST_STEPS
 from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
@@ -75,6 +76,7 @@ class PerImage(Study):
             " number, 40. With fewer steps, the step size is increased",
             "type": "integer",
             "minimum": 1,
+            "maximum": MOST_STEPS,
         },
         "snapshots": {
             "description": "Numbers of steps after which the errors are additionally measured and plotted, to show "

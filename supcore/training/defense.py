@@ -43,6 +43,7 @@ from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.inputs import InputError
+from supcore.utils.validation.limits import LARGEST_BATCH, MOST_STEPS, check_limit
 
 logger = logging.getLogger(__name__)
 
@@ -173,6 +174,8 @@ def _check_numbers(given: dict[str, Any], crop_size: object) -> None:
     for name in ("steps", "batch"):
         if not isinstance(given.get(name, 1), int) or given.get(name, 1) < 1:
             raise InputError(f"{name} must be a positive integer, got {given[name]!r}")
+    check_limit("steps", given.get("steps"), MOST_STEPS)
+    check_limit("batch", given.get("batch"), LARGEST_BATCH)
     if not given.get("learning_rate", 1) > 0:
         raise InputError(f"learning_rate must be positive, got {given['learning_rate']!r}")
     if not 0 <= given.get("clean_share", 0) < 1:

@@ -11,6 +11,7 @@ from torch.optim.lr_scheduler import LambdaLR, LRScheduler, OneCycleLR
 
 from supcore.data.augmentation import AugmentationOptions
 from supcore.errors import SupError
+from supcore.utils.validation.limits import LARGEST_BATCH, MOST_STEPS, check_limit
 
 
 @dataclass(frozen=True)
@@ -107,6 +108,9 @@ class TrainingOptions:
     optimizer: Literal["adam", "soap"] = "adam"
 
     def __post_init__(self) -> None:
+        check_limit("steps", self.steps, MOST_STEPS)
+        check_limit("epochs", self.epochs, MOST_STEPS)
+        check_limit("batch", self.batch, LARGEST_BATCH)
         if self.optimizer not in ("adam", "soap"):
             raise SupError(f"optimizer must be adam or soap, got {self.optimizer!r}")
         if (self.steps is None) == (self.epochs is None):

@@ -21,6 +21,7 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files import check_output
 from supcore.utils.files.package_files import expanded, resolve_path
 from supcore.utils.imports import make_own_code_importable
+from supcore.utils.validation.limits import LONGEST_SIDE
 
 if TYPE_CHECKING:
     from supcore.data.dataset import StereoDataset
@@ -46,6 +47,8 @@ class Size(click.ParamType):
         if self.square and value == "full":
             return "full"
         match = re.fullmatch(r"([1-9]\d*)(?:\s*[xX×]\s*([1-9]\d*))?", str(value).strip())
+        if match and max(float(side or 0) for side in match.groups()) > LONGEST_SIDE:
+            self.fail(f"{value!r}: exceeds the limit of {LONGEST_SIDE} px a side; choose a smaller size", param, ctx)
         if match and match[2]:
             return int(match[1]), int(match[2])
         if match and self.square:
