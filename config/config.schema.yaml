@@ -346,12 +346,12 @@ properties:
         items: {$ref: "#/$defs/side"}
       step_rule:
         description: >-
-          Optimizer that updates the SUP. `multistart` is the most reliable: it optimizes several initializations, and
-          keeps the SUP that is strongest on the validation pairs. These must not be reported
-          pairs. `spectral` takes a few dozen steps from a single initialization. `two_stage` is the
+          Optimizer that updates the SUP. `multistart` optimizes several initializations, and keeps the SUP that is
+          strongest on the validation pairs. These must not be reported pairs. `spectral` takes a few dozen steps
+          from a single initialization, and can end with a far weaker SUP. `two_stage` is the
           optimizer of `supcore benchmark`. It is designed for 40 steps on a tile as tall as the images. `clip` is the
           paper's optimizer. `sign`, `clipped_sign` and `normalized` are simpler optimizers for short runs. The default
-          is `clip` if a step size such as `alpha` is set, and `spectral` otherwise. If your overlay adds a step size to
+          is `clip` if a step size such as `alpha` is set, and `multistart` otherwise. If your overlay adds a step size to
           a configuration that sets `spectral`, also set this key to an optimizer that uses a step size. See
           `docs/explanation/method.md` for details.
         registry: step rules
@@ -393,7 +393,9 @@ properties:
       steps:
         description: >-
           Number of optimization steps. `null` means one pass over the training pairs. With `multistart`, this is the
-          total over all starts, and `null` means 144.
+          total over all starts, and `null` means 144 steps, after which an untargeted attack is continued until its error
+          exceeds 50 % or has stopped growing. The ranking gives no rank to an error below 50 % that comes only from a
+          fixed number of steps.
         type: [integer, "null"]
         minimum: 1
         maximum: 10000000

@@ -31,15 +31,14 @@ sups:
   sizes: [tile64]  # tiles of 64 x 64 pixels, as in the paper
   training: {dataset: kitti2015, split: train}
   validation: {dataset: kitti2015, split: validation}
-  step_rule: multistart  # our optimizer; the paper runs `clip` for one epoch of KITTI raw
+  step_rule: multistart  # our optimizer, which runs until it converges; the paper runs `clip` for one epoch
   batch: 1
   crop_size: [256, 320]
   sources:  # every table also contains random noise
     each_network: {}  # one SUP per network
     each_network_stripes: {stripes: quick, transfer: false, seeds: [0]}  # the strongest plain stripes for each network
     horizontal_stripes: {pattern: {period: 8, offset: 1}}
-    # Tall tiles, for the ranking. To omit them, delete the next two lines. The run then takes about half the time,
-    # but the worst error of a defended network can be far too low.
+    # The ranking requires the next two lines. Without them, the run takes about half the time, but has no ranks.
     each_network_tall: {sizes: [tall64], transfer: false}
     each_network_scene_stripes: {stripes: wide, transfer: false, seeds: [0]}  # stripes that follow the scene
 

@@ -16,7 +16,21 @@ networks:
       mine: {untrained: true}  # replace with your weights file: {bundled: weights.pth}
 
 sups:
-  sources: {each_network: null, without_iterations: null, psmnet: {}, mine: {}}  # null removes a demo source
+  sources:
+    each_network: null  # null removes a demo source
+    without_iterations: null
+    psmnet: {}
+    mine: {}
+    # The ranking requires tall tiles and stripes that follow the scene, which can cause much higher errors.
+    psmnet_tall: {network: psmnet, sizes: [tall48], transfer: false}
+    mine_tall: {network: mine, sizes: [tall48], transfer: false}
+    psmnet_scene_stripes: {network: psmnet, stripes: wide, transfer: false}
+    mine_scene_stripes: {network: mine, stripes: wide, transfer: false}
+  # Unlike the demo, optimize each SUP until it converges.
+  step_rule: multistart
+  steps: null
+  further_steps: null
+  checkpoint_every: 500
   weights: [demo, mine]
   epsilons: [0.02]
   seeds: [0]

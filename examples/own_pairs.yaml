@@ -18,7 +18,7 @@ datasets:
     # The ground-truth folder. Remove this line if you have no ground truth. If your image folders are not called left
     # and right, add their names, as in {left: cam0, right: cam1}.
     layout_options: {disparity: disparity}
-    # SUPs are optimized on `train`, monitored on `validation`, and evaluated on the held-out `test` split.
+    # SUPs are optimized on `train`, selected on `validation`, and evaluated on the held-out `test` split.
     # Example for 300 pairs: {train: ":200", validation: "200:210", test: "210:"}
     splits: {train: ":2", validation: "2:3", test: "3:"}
 
@@ -42,8 +42,13 @@ sups:
   sizes: [tile64]
   epsilons: [0.02]
   seeds: [0]
-  step_rule: spectral  # the most effective optimizer for runs of a few dozen steps
-  steps: 20
+  batch: 1
+  crop_size: [256, 320]
+  sources:
+    each_network: {}  # one SUP per network, which is optimized until it converges
+    # The ranking requires these two shapes, which can cause much higher errors than square tiles.
+    each_network_tall: {sizes: [tall64], transfer: false}
+    each_network_scene_stripes: {stripes: wide, transfer: false, seeds: [0]}
 
 evaluation:
   datasets:

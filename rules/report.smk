@@ -83,6 +83,7 @@ rule leaderboard:
         stripes=PLAN.sources_made_by("stripes"),
         architectures={name: PLAN.architecture(name) for name in PLAN.networks},
         conditions=benchmark_conditions(PLAN),
+        transfer=dict(STUDIES.by_name["transfer"].settings),
     script:
         "../workflow_scripts/leaderboard.py"
 

@@ -16,6 +16,7 @@ from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.studies import make_study
 from supcore.studies.protocol.recorded import settings_of_table
 from supcore.studies.ranking import Ranking
+from supcore.studies.reservations import with_reservations
 from supcore.studies.transfer import Transfer
 from supcore.utils.files import write_text
 from supcore.utils.runtime.provenance import code_version
@@ -67,8 +68,9 @@ with job(snakemake):
         errors = tolerance.shown(transfer, read_tables(snakemake), published)
         tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))
 
+    rows = leaderboard(transfer, dict(params.attacked), stripes=settings["searches"])
     page = landing_page(
-        leaderboard(transfer, dict(params.attacked), stripes=settings["searches"]),
+        with_reservations(rows, transfer, settings),
         read_csv(files.comparison, COLUMNS),
         read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),
         featured=featured,

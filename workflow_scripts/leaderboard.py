@@ -6,6 +6,8 @@ from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.leaderboards.network_facts import network_facts
 from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.statistics.summary import read_table
+from supcore.studies.protocol.recorded import settings_of_table
+from supcore.studies.reservations import with_reservations
 from supcore.utils.files import write_json, write_text
 from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job
@@ -14,7 +16,9 @@ from supcore.workflow.jobs.job import job
 def rows_of_transfer_table(path, params):
     """Build a leaderboard row for each network from the transfer table and the attributes of the network's class."""
     facts = {name: network_facts(architecture) for name, architecture in params.architectures.items()}
-    return leaderboard(read_table(path), params.attacked, facts, params.conditions, stripes=params.stripes)
+    table = read_table(path)
+    rows = leaderboard(table, params.attacked, facts, params.conditions, stripes=params.stripes)
+    return with_reservations(rows, table, params.transfer | {"recorded": settings_of_table(path).get("recorded", {})})
 
 
 with job(snakemake) as running:

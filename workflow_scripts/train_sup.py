@@ -31,17 +31,15 @@ def validation_note(row):
     return note
 
 
-def kept_note(history, options):
-    """Describe the step selected from the history, and its validation result."""
+def kept_note(history, step, options):
+    """Describe the step that was selected from the history, and its validation result."""
     if options.target is not None:
         column, text = "target_success", "{:.1f} % on target"
     elif math.isnan(history[-1]["d1_ground_truth"]):
         column, text = "d1_clean", "D1 {:.1f} % against the clean prediction"
     else:
         column, text = "d1_ground_truth", "D1 {:.1f} %"
-    kept = history[-1]
-    if options.selection == "best":
-        kept = max(history, key=lambda row: row[column])  # ties go to the first row, as in the optimization
+    kept = next(row for row in history if row["step"] == step)
     return f"kept step {kept['step']} of {history[-1]['step']} ({options.selection}), {text.format(kept[column])}"
 
 
@@ -129,8 +127,10 @@ with job(snakemake) as running:
         )
 
     # Save the SUP, its snapshots and its history.
+    note = kept_note(result.history, sup.train_step, options)
     sup.train_step = (sup.train_step or 0) + earlier_steps
-    note = kept_note(result.history, options)
+    if "convergence" in result.header:
+        running.settings["convergence"] = result.header["convergence"]  # tables read it even if the SUP is deleted
     if result.header:
         note = f"{note}; {choice_note(result.header)}"
     running.log.info("result: %s", note)

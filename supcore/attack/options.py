@@ -220,7 +220,7 @@ class Optimizer:
         words: the name of the optimizer in the protocol of a table.
         uses_alpha: whether the optimizer has a step size.
         steps: the default number of steps; None selects one pass over the training pairs.
-        command_steps: the default number of steps of ``supcore attack``.
+        command_steps: the default number of steps of ``supcore attack``, for an optimizer without ``rounds``.
         command_interval: the largest number of steps between two validations in ``supcore attack``.
         prefers_tall_tile: whether the default tile of ``supcore attack`` is as tall as the images.
         selects_on_validation: whether the optimizer always keeps the SUP that is strongest on the validation pairs. The
@@ -270,7 +270,6 @@ OPTIMIZERS: dict[str, Optimizer] = {
         "multistart",
         uses_alpha=False,
         steps=MULTISTART_STEPS,
-        command_steps=MULTISTART_STEPS,
         command_interval=50,  # each initialization is also validated after every round
         selects_on_validation=True,
         rounds=multistart_rounds,

@@ -1,6 +1,6 @@
 """``supcore attack``: optimize a SUP on your own pairs, or on a dataset."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
@@ -8,7 +8,16 @@ from typing import TYPE_CHECKING, Any, get_args
 import click
 from click.core import ParameterSource
 
-from supcore.attack.options import OPTIMIZERS, RULES_WITHOUT_ALPHA, SEARCHED_PAIRS, Goal, StepRule, SupOptions
+from supcore.attack.options import (
+    DECIDED_ERROR,
+    MULTISTART_STEPS,
+    OPTIMIZERS,
+    RULES_WITHOUT_ALPHA,
+    SEARCHED_PAIRS,
+    Goal,
+    StepRule,
+    SupOptions,
+)
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
@@ -35,12 +44,6 @@ if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
 
 # The default number of network predictions in a stripe search.
 STRIPE_PREDICTIONS = 400
-_DEFAULT_STEPS = OPTIMIZERS["spectral"].command_steps
-_OTHER_STEPS = [
-    f"with --step-rule {name}, {optimizer.command_steps}"
-    for name, optimizer in OPTIMIZERS.items()
-    if optimizer.command_steps != _DEFAULT_STEPS
-]
 # The parameter names of the options that apply only to gradient-based attacks.
 GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
 
@@ -84,16 +87,17 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
 @click.option(
     "--steps",
     type=click.IntRange(1),
-    default=_DEFAULT_STEPS,
-    help="Number of optimization steps, for all initializations together. "
-    f"[default: {_DEFAULT_STEPS}; {'; '.join(_OTHER_STEPS)}]",
+    help="Fixed number of optimization steps, for all initializations together. [default: with multistart, "
+    f"{MULTISTART_STEPS}, after which an untargeted attack continues until its error exceeds {DECIDED_ERROR:g} % or "
+    f"has stopped growing; with two_stage, {OPTIMIZERS['two_stage'].command_steps}; otherwise "
+    f"{OPTIMIZERS['spectral'].command_steps}]",
 )
 @click.option(
     "--step-rule",
     type=click.Choice(get_args(StepRule)),
-    help="Optimizer that updates the SUP. multistart is the most reliable: it optimizes several initializations, "
-    "and keeps the one that is strongest on up to eight of the pairs. `supcore benchmark` uses two_stage. [default: "
-    "spectral, or sign if --alpha is given]",
+    help="Optimizer that updates the SUP. multistart optimizes several initializations, and keeps the one that is "
+    "strongest on up to eight held-out pairs. spectral is faster, but can end with a far weaker SUP. [default: "
+    "multistart, or sign if --alpha is given]",
 )
 @click.option(
     "--alpha",
@@ -129,7 +133,7 @@ def attack(
     epsilon: float,
     tile: Any,
     crop_size: tuple[int, int] | None,
-    steps: int,
+    steps: int | None,
     alpha: float | None,
     step_rule: StepRule | None,
     stripes: int | None,
@@ -191,9 +195,9 @@ def attack(
         choose_range(model, pairs)
         doubt_guess(model, pairs, JUDGED_PAIRS)
 
-    optimizer = OPTIMIZERS[step_rule or "spectral"]
-    if step_rule is not None and not is_given("steps"):
-        steps = optimizer.command_steps
+    if step_rule is None:
+        step_rule = "multistart" if alpha is None else "sign"
+    optimizer = OPTIMIZERS[step_rule]
     if optimizer.prefers_tall_tile and not is_given("tile"):
         tile = (image_size[0], tile[1])
 
@@ -213,19 +217,21 @@ def attack(
         attack_by_stripes(models, sup, pairs, stripes, seed, output, header, crop_size)
         return
 
-    # All other networks are attacked with gradients. The default optimizer, `spectral`, has no step size.
-    if step_rule is None and alpha is not None:
-        step_rule = "sign"
-    if step_rule is not None and step_rule not in RULES_WITHOUT_ALPHA:
+    # All other networks are attacked with gradients.
+    if optimizer.uses_alpha:
         alpha = alpha or epsilon / 5
+    # An optimizer with several rounds determines its own length, and also validates at the end of each round.
+    interval = optimizer.command_interval
+    if not optimizer.rounds:
+        steps = steps or optimizer.command_steps
+        interval = min(steps, interval)
     options = SupOptions(
         alpha=alpha,
-        step_rule=step_rule or "spectral",
+        step_rule=step_rule,
         batch=batch,
         steps=steps,
         seed=seed,
-        # An optimizer with several rounds also validates at the end of each round, however few steps it has.
-        checkpoint_every=optimizer.command_interval if optimizer.rounds else min(steps, optimizer.command_interval),
+        checkpoint_every=interval,
         target=goal,
         crop_size=crop_size,
     )
@@ -270,9 +276,7 @@ def attack_by_gradients(
     header: dict[str, Any],
 ) -> None:
     """Optimize the SUP with gradients, and save it to ``output``."""
-    from supcore.attack.search_utils import evenly_spaced
     from supcore.attack.sup.optimization import choice_note, optimize_sup
-    from supcore.data.dataset import StereoDataset
     from supcore.utils.runtime.progress import StepProgress
 
     height, width = sup.image_size
@@ -289,12 +293,9 @@ def attack_by_gradients(
         progress(step, note, stage=options.stage(step))
 
     checkpoint = unfinished_work(output)
-    validated = pairs.samples[:4]
-    if options.selects_on_validation:  # the pairs used to select the result should not all show the same scene
-        validated = [pairs.samples[index] for index in evenly_spaced(range(len(pairs)), SEARCHED_PAIRS)]
-    validation = StereoDataset(validated, sup.image_size)
+    training, validation = training_and_validation(pairs, options, checkpoint)
     with continuable(checkpoint):
-        result = optimize_sup(model, sup, pairs, validation, options, checkpoint=checkpoint, progress=report)
+        result = optimize_sup(model, sup, training, validation, options, checkpoint=checkpoint, progress=report)
     if result.header:
         log_line(choice_note(result.header))
 
@@ -305,6 +306,28 @@ def attack_by_gradients(
     sup.cpu().save(output, header)
     checkpoint.unlink(missing_ok=True)
     say_written(f"Wrote {output}. To compare it with noise on other pairs: supcore evaluate --sup {output} …")
+
+
+def training_and_validation(
+    pairs: "StereoDataset", options: SupOptions, checkpoint: Path
+) -> tuple["StereoDataset", "StereoDataset"]:
+    """Divide the pairs. Validation pairs that select the result are held out, unless there are too few pairs."""
+    from supcore.attack.search_utils import evenly_spaced
+    from supcore.attack.sup.reference_pairs import validation_indices
+    from supcore.data.dataset import StereoDataset
+    from supcore.migrations.checkpoints import trains_on_all_pairs
+    from supcore.utils.runtime.resume import unfinished_job
+
+    def subset(indices: Iterable[int]) -> StereoDataset:
+        return StereoDataset([pairs.samples[index] for index in indices], pairs.image_size)
+
+    indices = range(len(pairs))
+    if not options.selects_on_validation:
+        return pairs, subset(indices[:4])
+    held_out = validation_indices(len(pairs))
+    if not held_out or trains_on_all_pairs(unfinished_job(checkpoint), len(pairs), options.seed):
+        return pairs, subset(evenly_spaced(indices, SEARCHED_PAIRS))
+    return subset(index for index in indices if index not in held_out), subset(held_out)
 
 
 # ---- stripe search ---------------------------------------------------------------------------------------------------

@@ -4,6 +4,8 @@ from typing import Any
 
 Job = dict[str, Any]
 
+_MULTISTART_STEPS = 144  # the default that the command and the workflow recorded up to 0.13.0
+
 
 def comparable_jobs(stored: Job, current: Job) -> tuple[Job, Job]:
     """Return both descriptions of a job in the same form, without the entries that the earlier release did not record.
@@ -16,6 +18,12 @@ def comparable_jobs(stored: Job, current: Job) -> tuple[Job, Job]:
         stored = stored | {"benchmark": stored["benchmark"][0]}
     if "versions" in current:
         stored = {"versions": []} | stored  # the first version of each stage
+    if (
+        current.get("step_rule") == "multistart"
+        and current["steps"] is None
+        and stored.get("steps") == _MULTISTART_STEPS
+    ):
+        stored = _without_steps(stored)
 
     unknown = [key for key in ("source_files", "opened_files") if key not in str(stored)]
     params = stored.get("rest", {}).get("params")
@@ -23,6 +31,29 @@ def comparable_jobs(stored: Job, current: Job) -> tuple[Job, Job]:
         stored = stored | {"rest": stored["rest"] | {"params": params | {"versions": []}}}
         unknown += ["code", "changes", "images"]
     return _comparable(stored, tuple(unknown)), _comparable(current, tuple(unknown))
+
+
+def trains_on_all_pairs(stored: Job, pair_count: int, seed: int) -> bool:
+    """Return whether ``supcore attack`` began this ``multistart`` without held-out pairs, as it did up to 0.13.0.
+
+    Args:
+        stored: the description in the checkpoint; empty if there is none.
+        pair_count: the number of pairs of the command that is about to start.
+        seed: its seed.
+    """
+    return stored.get("step_rule") == "multistart" and (stored["training"]["pairs"], stored["seed"]) == (
+        pair_count,
+        seed,
+    )
+
+
+def _without_steps(stored: Job) -> Job:
+    """Return a SUP's job as if it had no number of steps. Such a job begins with the same steps, and then continues."""
+    rest = stored.get("rest", {})
+    if "attack" in rest.get("params", {}):
+        attack = rest["params"]["attack"] | {"steps": None}
+        stored = stored | {"rest": rest | {"params": rest["params"] | {"attack": attack}}}
+    return stored | {"steps": None}
 
 
 def _comparable(value: Any, unknown: tuple[str, ...]) -> Any:

@@ -84,7 +84,7 @@ def warnings_of(failures: Collection[Failure], multistarts: Collection[str], str
 
     Args:
         failures: the failed attacks.
-        multistarts: the networks whose SUPs come from the optimizer ``multistart``.
+        multistarts: the networks whose SUPs come from ``multistart``, and are continued until they converge.
         stripes: the sources that are stripe searches.
     """
     warnings = []
@@ -92,9 +92,9 @@ def warnings_of(failures: Collection[Failure], multistarts: Collection[str], str
         of_target = [failure for failure in failures if failure.target == target]
         worst = max(of_target, key=lambda failure: failure.error - failure.own)
         further = f" in {len(of_target)} settings" if len(of_target) > 1 else ""
-        remedy = "set sups.step_rule: multistart"
+        remedy = "set sups.step_rule: multistart and sups.steps: null"
         if target in multistarts:
-            remedy = "increase sups.steps, or judge the network by its worst error in the ranking"
+            remedy = "judge the network by the ranking"
         stronger = source_label(worst.source).replace("SUP from", "the SUP from")
         if worst.source in stripes:
             stronger = "searched stripes"

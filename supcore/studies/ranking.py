@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
@@ -10,6 +11,7 @@ from supcore.attack.options import OPTIMIZERS
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import DerivedStudy
 from supcore.studies.captions import listed, shapes_in_words, with_images
+from supcore.studies.reservations import FEW_SHAPES, has_all_shapes, with_reservations
 from supcore.studies.transfer import Transfer
 from supcore.utils.imports import LazyModule
 
@@ -22,7 +24,7 @@ else:
     pd = LazyModule("pandas")
 
 _OPTIONAL_METRICS = ("bad1", "bad2")  # the metrics that ETH3D and Middlebury report
-_SEEDS = "White-box and worst take the strongest seed, whereas the transfer table shows means over seeds."
+_SEEDS = "White-box and {} take the strongest seed, whereas the transfer table shows means over seeds."
 _COLUMNS = ["dataset", "reference", "epsilon", "metric", "target", "rank", "last_rank"]
 _COLUMNS += ["clean", "noise", "stripes", "transfer", "white_box", "worst", "worst_ci_low", "worst_ci_high"]
 _COLUMNS += ["worst_source", "worst_size", "worst_seed", "n_images", "mark"]
@@ -102,6 +104,7 @@ class Ranking(DerivedStudy):
 
         searches = self.settings.get("searches")
         rows = leaderboard(table, attacked=searches, stripes=searches, metric=metric)
+        rows = with_reservations(rows, table, self.settings)
         datasets = list(dict.fromkeys(table["dataset"]))
         return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
 
@@ -118,9 +121,15 @@ class Ranking(DerivedStudy):
         for (dataset, epsilon), matrix in matrices.items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))
-            matrix = matrix.with_note(self._shapes_note(rows))
-            if rows.loc[reporting.is_attack(rows), "seed"].nunique() > 1:
-                matrix = matrix.with_note(_SEEDS)
+            attacks = rows[reporting.is_attack(rows)]
+
+            # Other shapes can cause much higher errors, so the highest error is the worst one only if all were tried.
+            board = [row for row in ranked if (row["dataset"], float(row["epsilon"])) == (dataset, epsilon)]
+            lacks_shapes = any(FEW_SHAPES in row["warnings"] for row in board)
+            heading = "worst" if has_all_shapes(attacks, self.settings) and not lacks_shapes else "highest"
+            matrix = _with_heading(matrix, heading).with_note(self._shapes_note(attacks, heading))
+            if attacks["seed"].nunique() > 1:
+                matrix = matrix.with_note(_SEEDS.format(heading))
             yield dataset, matrix.with_note(self._transfer._sups_note(rows))
 
     def _objective(self, table: pd.DataFrame) -> str:
@@ -138,15 +147,22 @@ class Ranking(DerivedStudy):
             objectives.add("the networks' training losses" if OPTIMIZERS[method["step_rule"]].uses_alpha else "D1")
         return listed(sorted(objectives), "or") if objectives else "D1"
 
-    def _shapes_note(self, rows: pd.DataFrame) -> str:
-        """State which shapes of perturbations the rows of one dataset and epsilon cover."""
-        attacks = rows[reporting.is_attack(rows)]
+    def _shapes_note(self, attacks: pd.DataFrame, heading: str) -> str:
+        """State which shapes the attacks of one dataset and epsilon cover. ``heading`` names their highest error."""
         shapes = shapes_in_words(attacks, self.settings)
         if len(shapes) > 1:
-            return f"Stripes, white-box and worst take the strongest shape: {listed(shapes, 'or')}."
-        if attacks["size"].str.startswith("tile").all():
-            return f"The attacks use only {shapes[0]}; taller tiles can cause much higher errors."
+            return f"Stripes, white-box and {heading} take the strongest shape: {listed(shapes, 'or')}."
         return f"The attacks use only {shapes[0]}."
+
+
+def _with_heading(matrix: reporting.Matrix, heading: str) -> reporting.Matrix:
+    """Rename the column "worst" of a ranking, also in its caption."""
+    if heading == "worst":
+        return matrix
+    title, _ = matrix._split_caption()
+    matrix = matrix._with_title(title.replace("ranked by their worst", f"sorted by their {heading}"))
+    names = {"worst": heading}
+    return replace(matrix, cells=matrix.cells.rename(columns=names), bold=matrix.bold.rename(columns=names))
 
 
 def _metrics(table: pd.DataFrame) -> list[str]:

@@ -4,6 +4,7 @@ A record of an earlier format is completed from the description of the planned j
 its own. The first run stores the completed record, which upgrades each result once.
 """
 
+import csv
 import filecmp
 import re
 import shutil
@@ -17,6 +18,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from supcore import __version__
+from supcore.attack.options import DECIDED_ERROR, MULTISTART_STEPS
 from supcore.errors import file_errors
 from supcore.networks.registry import is_onnx_file, is_own
 from supcore.utils.cache.hashing import SCRATCH, HashCache
@@ -175,6 +177,22 @@ def current_record(result: Result, record: Record) -> Record:
     if result.rule.endswith("overlap") and record.settings.get("versions", {}).get("tables") == 8:
         record.settings["versions"] = {}
     return record
+
+
+def accept_decided_sup(result: Result, record: Record, history: Path) -> None:
+    """Update in place the record of a SUP that the planned job would not continue beyond the steps that it has taken.
+
+    Up to 0.13.0, ``multistart`` recorded 144 steps by default. The job takes the same steps, and then ends if their
+    error on the validation pairs is decisive.
+    """
+    attack = record.settings.get("attack", {})
+    is_default_length = (attack.get("step_rule"), attack.get("steps")) == ("multistart", MULTISTART_STEPS)
+    if not is_default_length or result.params.get("attack", {}).get("steps") is not None:
+        return
+    with suppress(OSError, ValueError, KeyError, csv.Error), history.open(encoding="utf-8", newline="") as stream:
+        errors = [float(row["d1_ground_truth"] or row["d1_clean"]) for row in csv.DictReader(stream)]
+        if max(errors) > DECIDED_ERROR:
+            attack["steps"] = None
 
 
 def _of_download(result: Result, contents: HashCache) -> Record | None:

@@ -135,7 +135,9 @@ def test_commands_of_a_page_run(page, tmp_path, monkeypatch):
             command = [sys.executable, "-m", "supcore.cli", "run", "--dry-run", *arguments[1:]]
             subprocess.run(command, env={**os.environ, "PYTHONPATH": str(REPOSITORY)}, check=True)
             continue
-        done = CliRunner().invoke(main, arguments)
+        # One step suffices here: by default, an attack continues until it converges.
+        is_converging = arguments[0] == "attack" and "--weights" in arguments and "--steps" not in arguments
+        done = CliRunner().invoke(main, [*arguments, "--steps", "1"] if is_converging else arguments)
         assert done.exit_code == 0, (arguments, done.output)
 
 

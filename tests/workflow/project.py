@@ -113,6 +113,7 @@ class Project:
         pairs = {"layout": "pairs", "root": places["pairs"], "layout_options": {"disparity": "disparity"}}
         weights = {"mine": {"bundled": f"{places['weights']}/mine.safetensors"}}
         grid = {"sizes": ["tile16"], "epsilons": list(state["epsilons"]), "steps": state["steps"]}
+        grid["step_rule"] = "spectral"
         return {
             "mode": "corrected",
             "seed": state["seed"],

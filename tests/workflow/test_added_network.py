@@ -56,6 +56,7 @@ def store_miniature(folder, address):
     studied = {"datasets": ["kitti2015"], "networks": ["psmnet"], "sources": ["horizontal_stripes"]}
     sources = {"psmnet": {}, "student": {}, "horizontal_stripes": {"pattern": {"period": 8}}}
     grid = {"sizes": ["tile16"], "epsilons": [0.02], "seeds": [0], "steps": 1, "weights": ["distilled", "released"]}
+    grid["step_rule"] = "spectral"
     config = {
         "mode": "corrected",
         "image_size": [16, 32],

@@ -84,10 +84,10 @@ def test_the_snakefile_of_the_catalogue_plans_the_same(elsewhere):
 # In fewer and smaller steps.
 FEW = {"train": 2, "validation": 1, "test": 1, "sups": {"count": 2}}
 SMALLER = {
-    "own-pairs": {"sups": {"steps": 1}},
+    "own-pairs": {"sups": {"steps": 1, "sources": {"each_network_scene_stripes": None}}},
     "own-network": {
         "datasets": {"synthetic_driving": {"splits": FEW}, "synthetic_things": {"splits": FEW}},
-        "sups": {"steps": 1, "further_steps": 1},
+        "sups": {"steps": 1, "sources": dict.fromkeys(["psmnet_scene_stripes", "mine_scene_stripes"])},
     },
 }
 

@@ -92,8 +92,10 @@ def test_the_template_measures_a_user_s_network_on_photographs(workspace, frames
     short = {
         "datasets": {"middeval3": {"root": str(frames / "MiddEval3")}, "eth3d": {"root": str(frames / "eth3d")}},
         "image_size": [128, 256],
-        "sups": {"steps": 1},
+        "sups": {"steps": 1, "sources": {}},
     }
+    for shape in ("tall", "scene_stripes"):
+        short["sups"]["sources"] |= {f"psmnet_{shape}": None, f"mine_{shape}": None}
     (workspace.folder / "short.yaml").write_text(yaml.safe_dump(short))
     table = "results/own_photographs/tables/transfer.csv"
     files = ("config/config.yaml", "examples/own_network.yaml", "config/overlays/demo/own_photographs.yaml")

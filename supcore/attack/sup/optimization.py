@@ -23,6 +23,12 @@ from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
+_ENDINGS = {
+    "decided": f"its error exceeds {DECIDED_ERROR:g} %",
+    "converged": "its error has stopped growing",
+    "growing": "its error was still growing",
+}
+
 
 @dataclass(frozen=True)
 class SupResult:
@@ -157,6 +163,8 @@ def _continue(
         if step.validated is not None:
             row = history_row(number, step.loss, 0.0, tiles_of(step.validated)) | run.validate(step.validated)
             rows.append(row | {"round": next_round, "start": next_start + list(STARTS).index(step.start)})
+        if number in options.snapshot_steps:
+            state.snapshots[number] = state.continuation["progress"]["best"]["tiles"]
         if step.is_checkpoint:
             run.save()
         if progress:
@@ -172,7 +180,15 @@ def _continue(
         batch=options.batch,
         crop_size=options.crop_size,
     )
-    return continuation.run(report), rows
+    continued = continuation.run(report)
+
+    # The last SUP stands for the snapshots of later steps. Until now, that was the SUP before the continuation.
+    last_step = run.step_count + continued.steps
+    if run.step_count not in options.snapshot_steps:
+        state.snapshots.pop(run.step_count, None)
+    if any(step > last_step for step in options.snapshot_steps):
+        state.snapshots[last_step] = continued.tiles
+    return continued, rows
 
 
 def _optimize_one_start(run: Run) -> dict[str, Candidate]:
@@ -211,8 +227,11 @@ def _snapshots(run: Run) -> dict[int, StereoPerturbation]:
 
 
 def choice_note(header: Mapping[str, Any]) -> str:
-    """Return a log line that describes which initialization was selected, given :attr:`SupResult.header`."""
-    if len(header["candidates"]) == 1:
-        return f"the selected candidate is {header['start']}"
-    scores = ", ".join(f"{name} {score:.1f} %" for name, score in header["candidates"].items())
-    return f"the selected candidate is {header['start']}; {header['chosen_by']} on the validation pairs: {scores}"
+    """Return a log line that describes the selected initialization and the ending, given :attr:`SupResult.header`."""
+    note = f"the selected candidate is {header['start']}"
+    if len(header["candidates"]) > 1:
+        scores = ", ".join(f"{name} {score:.1f} %" for name, score in header["candidates"].items())
+        note += f"; {header['chosen_by']} on the validation pairs: {scores}"
+    if "convergence" in header:
+        note += f"; {_ENDINGS[header['convergence']]}"
+    return note

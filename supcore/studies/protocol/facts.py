@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
-from supcore.attack.options import QUICK_PREDICTIONS, SCENE_BUDGETS
+from supcore.attack.options import MULTISTART_STEPS, QUICK_PREDICTIONS, SCENE_BUDGETS
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.networks.registry import NETWORKS
@@ -145,7 +145,7 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
         A mapping with ``made_by``, the ``weights`` folder, and the ``method`` as a phrase. For SUPs generated in this
         run, it also describes the training ``dataset``, ``frames``, ``size`` and ``crops``, and ``tested`` lists the
         evaluated datasets whose test frames are known to overlap the training frames. For gradient-based SUPs, it also
-        describes how the result is selected.
+        describes how the result is selected, and ``converges`` lists the epsilons whose SUPs are continued.
     """
     facts: dict[str, Any] = {"made_by": source.made_by, "weights": source.folder}
     if source.made_by == "release":
@@ -175,7 +175,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
     facts["step_rule"] = source.attack["step_rule"]
     if source._optimizer.rounds:
-        facts["starts"], _ = source._optimizer.schedule(source.attack["steps"])[0]
+        facts["starts"], _ = source._optimizer.schedule(source.attack["steps"] or MULTISTART_STEPS)[0]
+    facts["converges"] = [float(epsilon) for epsilon in source.settings["epsilons"] if source.converges(epsilon)]
     facts["selection"] = source.selection
     facts["second_start"] = source.second_start
     return facts
@@ -201,7 +202,7 @@ def _describe_optimization(source: Source) -> str:
     """Describe the optimizer and the steps of a gradient-based source."""
     first_epsilon, *other_epsilons = source.settings["epsilons"]
     options = source.options(first_epsilon)
-    steps = options.get("steps")
+    steps = options.get("steps") or source._optimizer.steps
     text = "one epoch" if steps is None else f"{steps} step{'s' if steps > 1 else ''}"
     if source._optimizer.rounds:
         text = f"a total of {text}"

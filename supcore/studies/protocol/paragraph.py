@@ -10,11 +10,12 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
-from supcore.attack.options import OPTIMIZERS
+from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.display_names import attacked_by, display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies.captions import listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
+from supcore.studies.reservations import growing_note
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -43,6 +44,7 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
     if len(perturbed):
         sentences.append(_definition(perturbed, settings))
         sentences += _methods(perturbed, settings)
+        sentences.append(growing_note(perturbed, settings))
         sentences += _tall_shapes(perturbed[perturbed["source"].isin(list(tall))], settings)
         sentences += _method_exceptions(perturbed, settings)
         sentences += _controls(perturbed, settings)
@@ -234,6 +236,12 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
     elif method["selection"] == "best":
         text += f" The strongest step is selected on {validation}."
         validation = "these pairs"
+    if method.get("converges"):
+        place = f" at ε = {listed(map(epsilon_text, method['converges']))}"
+        text += (
+            f" The optimization{place} is then continued until the validation error exceeds {DECIDED_ERROR:g} % or has "
+            f"stopped growing, for at most {MOST_FURTHER_STEPS} steps."
+        )
     if method["second_start"]:
         text += f" Plain stripes, or a refinement of them, replace the result if they are stronger on {validation}."
     return text

@@ -17,7 +17,7 @@ import supcore
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.utils.files import read_json
 
-_UNREADABLE = (OSError, ValueError, TypeError, KeyError, SafetensorError)
+_UNREADABLE = (OSError, ValueError, TypeError, KeyError, AttributeError, SafetensorError)
 
 
 def recorded_facts(
@@ -32,10 +32,11 @@ def recorded_facts(
         folders: the folders that may contain ``sups/``, in order of precedence.
 
     Returns:
-        A mapping with four entries. ``version`` is the version of supcore.
+        A mapping with five entries. ``version`` is the version of supcore.
         ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
         of each network, as far as they are recorded. ``precisions`` maps each precision other than float32 to the
         sources that use it. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
+        ``growing`` lists the source, size, epsilon and seed of each SUP that had not converged at its limit.
     """
     networks: dict[str, dict[str, Any]] = {}
     for file in map(Path, records):
@@ -47,6 +48,7 @@ def recorded_facts(
 
     precisions: dict[str, set[str]] = {}
     starts = []
+    growing = []
     sups = table.loc[table["source"].isin(list(methods)), ["source", "size", "epsilon", "seed"]].drop_duplicates()
     for source, size, epsilon, seed in sups.itertuples(index=False):
         weights = methods[source]["weights"]
@@ -54,8 +56,10 @@ def recorded_facts(
         files = [Path(folder, path) for folder in folders]
         file = next((file for file in files if file.is_file() or file.with_suffix(".json").is_file()), files[0])
         with suppress(*_UNREADABLE):
-            precision = read_json(file.with_suffix(".json"))["device"]["precision"]
-            precisions.setdefault(precision, set()).add(source)
+            provenance = read_json(file.with_suffix(".json"))
+            if provenance.get("settings", {}).get("convergence") == "growing":
+                growing.append([source, size, epsilon, int(seed)])
+            precisions.setdefault(provenance["device"]["precision"], set()).add(source)
         if methods[source].get("second_start"):
             starts.append(
                 {"source": source, "size": size, "epsilon": epsilon, "seed": int(seed), "start": _start(file)}
@@ -66,6 +70,7 @@ def recorded_facts(
         "networks": networks,
         "precisions": {precision: sorted(sources) for precision, sources in precisions.items()},
         "starts": starts,
+        "growing": growing,
         "version": supcore.__version__,
     }
 

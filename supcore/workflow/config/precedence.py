@@ -13,10 +13,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from supcore.attack.options import RULES_WITHOUT_ALPHA
 from supcore.errors import SupError
 from supcore.utils.files.package_files import portable_path, shipped_file
 from supcore.utils.files.yaml_files import read_yaml
-from supcore.workflow.planning.sup_sources import STEP_SIZE_KEYS
+from supcore.workflow.planning.sup_sources import STEP_SIZE_KEYS, default_step_rule
 
 COMMAND_LINE = "--config"
 
@@ -225,17 +226,17 @@ def _prefer_steps(prefix: str, settings: dict[str, Any], places: Places) -> list
 
 
 def _doubt_momentum(sups: dict[str, Any], prefix: str, settings: dict[str, Any], places: Places) -> list[str]:
-    """Return a warning if the user sets zero momentum, the other optimizers' default, but inherits ``spectral``."""
+    """Return a warning if the user sets zero momentum, as for the paper's optimizer, but inherits an optimizer."""
     key = f"{prefix}momentum"
     if key not in places.own or settings.get("momentum") not in (0, "0"):
         return []
-    default_rule = "clip" if _has_step_size(sups, settings) else "spectral"
+    default_rule = default_step_rule(_has_step_size(sups, settings))
     rule = settings.get("step_rule", sups.get("step_rule", default_rule))
-    if rule != "spectral" or "step_rule" in places.own or f"{prefix}step_rule" in places.own:
+    if rule not in RULES_WITHOUT_ALPHA or "step_rule" in places.own or f"{prefix}step_rule" in places.own:
         return []
     place = places.bundled.get("step_rule", "the defaults")
     return [
-        f"sups.{key}: 0 in {places.own[key]} weakens the optimizer spectral in {place}, whose default is 0.95; "
+        f"sups.{key}: 0 in {places.own[key]} weakens the optimizer {rule} in {place}, whose default is 0.95; "
         "remove the line, or set the step_rule that it is intended for"
     ]
 

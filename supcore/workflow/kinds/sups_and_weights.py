@@ -15,6 +15,7 @@ from supcore.utils.cache.record import Record
 from supcore.utils.cache.result import Result
 from supcore.utils.cache.stale_reasons import Change
 from supcore.utils.files import read_json
+from supcore.workflow import upgrade
 from supcore.workflow.kinds.base import StereoKind
 from supcore.workflow.kinds.job_networks import networks_of
 from supcore.workflow.kinds.unverified_weights import has_load_hooks, may_pad_too_little, needs_conversion
@@ -44,6 +45,12 @@ class Sup(_Work):
 
     def noun(self, result: Result) -> str:
         return "SUP"
+
+    def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
+        record = super().read(result, hash_cache, file)
+        if record is not None:
+            upgrade.accept_decided_sup(result, record, (file or result.record_file).with_name("history.csv"))
+        return record
 
     def archive_location(self, first: Path) -> tuple[Path, Path]:
         folder = first.parents[5] / "replaced_sups"

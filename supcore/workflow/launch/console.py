@@ -23,7 +23,7 @@ _LONGEST_PAUSE = 300.0
 _QUIET = re.compile(r"-q|--quiet(=.*)?")
 
 _PROGRESS = re.compile(r"(?:step|pair) (?P<done>\d+)(?: of \d+)?")
-_ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)")
+_ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)| in the continuation")
 # Matches the validation metrics that `validation_note` in workflow_scripts/train_sup.py writes to the log.
 _VALIDATION = re.compile(
     r"D1 vs ground truth (?P<truth>\S+) %, vs clean (?P<clean>\S+) %(?:, within 3 px of the target (?P<target>\S+) %)?"

@@ -42,6 +42,8 @@ def _maker(plan: Plan, sup: Row) -> str:
     if source.stripes:
         return f"stripe search, {source.stripes} predictions"
     options = source.options(float(sup["epsilon"]))
+    if source.converges(float(sup["epsilon"])):
+        return f"until converged, {options['step_rule']}"
     length = f"{options['steps']} steps" if options["steps"] else "one pass"
     return f"{length}, {options['step_rule']}"
 

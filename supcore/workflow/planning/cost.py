@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from supcore.attack.options import (
+    DECIDED_ERROR,
+    MOST_FURTHER_STEPS,
     QUICK_PREDICTIONS,
     SCENE_BUDGETS,
     SEARCHED_PAIRS,
@@ -32,6 +34,8 @@ STEP_SIZE = (256, 640)
 PASSES = 3
 # The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
 CHOOSING_PREDICTIONS = QUICK_PREDICTIONS + 5
+# The work that no estimate includes, because it depends on the errors.
+CONTINUATION = f"each SUP whose error stays below {DECIDED_ERROR:g} % takes up to {MOST_FURTHER_STEPS} more steps"
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
 # The stage names in the cost table for trained and fine-tuned weights.
@@ -56,8 +60,9 @@ class _SupWork:
 
 
 def sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
-    """Count the work for the source's SUP with this epsilon."""
-    steps = source.options(epsilon)["steps"] or math.ceil(training_pairs / source.settings["batch"])
+    """Count the work for the source's SUP with this epsilon, without a continuation, whose length is unknown."""
+    one_pass = math.ceil(training_pairs / source.settings["batch"])
+    steps = source.options(epsilon)["steps"] or source._optimizer.steps or one_pass
     batches = source._optimizer.batch_count(steps)
     clean_predictions = 0 if source.store_clean else batches
     validations = 1
@@ -170,7 +175,10 @@ class CostEstimate:
             share = (PASSES - saved_passes) / PASSES * batch / STEP_PAIRS
             # A job optimizes a SUP on all networks of the source, and validates it.
             for network in source.networks:
-                yield self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
+                cost = self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
+                if any(source.converges(float(sup.epsilon)) for sup in source.grid):
+                    cost = replace(cost, basis=f"{cost.basis}; {CONTINUATION}")
+                yield cost
                 yield self._predictions("validating SUPs", network, 0, validated_pairs, self.plan.source_size(name))
                 jobs = 0
 

@@ -13,8 +13,9 @@ from supcore.errors import SupError
 from supcore.evaluation.miniatures import find_miniature
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.tables import read_rows
-from supcore.workflow.planning.cost import CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, sup_work
+from supcore.workflow.planning.cost import CHOOSING_PREDICTIONS, CONTINUATION, STEP_SIZE, CostEstimate, sup_work
 from supcore.workflow.planning.planned_studies import PlannedStudies
+from supcore.workflow.planning.sup_sources import Source
 
 # Single-core seconds per prediction and per SUP step on one pair of STEP_SIZE, from tests/benchmarks/cpu_times.py.
 TIMES = "resources/cpu_times.csv"
@@ -89,7 +90,23 @@ class Duration:
             fewer = self._minutes(jobs, cores, only=_MAIN_EPSILON)
             if fewer < 0.8 * minutes:
                 text += f". With sups.epsilons set to [{_MAIN_EPSILON}], expect {_span(fewer)}"
+        seconds = max((self._continued_step(wildcards) for rule, wildcards in jobs if rule == "train_sup"), default=0)
+        if seconds:
+            text += f". In addition, {CONTINUATION}, of up to {seconds:.2g} s each"
         return text
+
+    def _continued_step(self, wildcards: Wildcards) -> float:
+        """Estimate the single-core seconds of one step that continues a SUP; 0 if its number of steps is fixed."""
+        source = self.plan.source(wildcards["source"])
+        if not source.converges(float(wildcards["epsilon"])):
+            return 0
+        step = sum(self._time(network, "step", self._crop(source)) for network in source.networks)
+        return float(source.settings["batch"] * step)
+
+    def _crop(self, source: Source) -> list[int]:
+        """Return the size (h, w) of the images in the steps of a source."""
+        size = self.plan.source_size(source.name)
+        return [min(sides) for sides in zip(size, source.crop_size or size, strict=True)]
 
     def _minutes(self, jobs: Sequence[tuple[str, Wildcards]], cores: int, only: float | None = None) -> float:
         """Estimate the minutes until the last job ends. With ``only``, include only the work for that epsilon."""
@@ -141,7 +158,7 @@ class Duration:
         """Estimate the single-core seconds of one SUP optimization or stripe search."""
         source = self.plan.source(wildcards["source"])
         size = self.plan.source_size(source.name)
-        crop = [min(sides) for sides in zip(size, source.crop_size or size, strict=True)]
+        crop = self._crop(source)
         on_crop = sum(self._time(network, "prediction", crop) for network in source.networks)
         if source.stripes == "quick":
             return CHOOSING_PREDICTIONS * on_crop

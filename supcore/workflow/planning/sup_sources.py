@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from supcore.attack.options import OPTIMIZERS, SCENE_BUDGETS, Optimizer, step_settings
+from supcore.attack.options import OPTIMIZERS, SCENE_BUDGETS, Goal, Optimizer, StepRule, SupOptions, step_settings
 from supcore.errors import SupError
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.sup_names import SupName, epsilon_text
@@ -65,6 +65,11 @@ OWN_KEYS = (
 STEP_SIZE_KEYS = ("network_alpha", "epsilon_alpha", "alpha_of_epsilon", "alpha")
 
 PUBLISHED_ALPHA = 1e-4
+
+
+def default_step_rule(has_step_size: bool) -> StepRule:
+    """Return the optimizer of a source that selects none: the paper's if a step size is set."""
+    return "clip" if has_step_size else "multistart"
 
 
 # ---- the sources of a configuration ----------------------------------------------------------------------------------
@@ -275,13 +280,11 @@ class Source:
         """The optimization options that do not depend on epsilon."""
         # The default optimizer depends only on whether a step size is set, not on its value.
         has_step_size = any(key in self.settings for key in STEP_SIZE_KEYS)
-        step_rule, momentum = step_settings(
-            alpha=0.0 if has_step_size else None,
-            step_rule=self.settings.get("step_rule"),
-            momentum=self.settings.get("momentum"),
-        )
+        step_rule = self.settings.get("step_rule") or default_step_rule(has_step_size)
+        step_rule, momentum = step_settings(None, step_rule, self.settings.get("momentum"))
         settings = {**self.settings, "step_rule": step_rule, "momentum": momentum}
-        if OPTIMIZERS[step_rule].steps:
+        # A targeted attack is never continued, and its fingerprint contains its number of steps.
+        if self.goal is not None and OPTIMIZERS[step_rule].steps:
             settings["steps"] = settings.get("steps") or OPTIMIZERS[step_rule].steps
         options: dict[str, Any] = {}
         for key in ("batch", "steps", "step_rule", "momentum", "checkpoint_every"):
@@ -290,6 +293,15 @@ class Source:
         if self.goal is not None:
             options["target"] = dict(self.goal)
         return options
+
+    def converges(self, epsilon: float) -> bool:
+        """Return whether the SUPs with this epsilon are continued until their error has stopped growing."""
+        if self.made_by != "gradients":
+            return False
+        options = self.options(epsilon)
+        return SupOptions(
+            step_rule=options["step_rule"], steps=options.get("steps"), target=Goal.of(self.goal)
+        ).converges
 
     def alpha(self, epsilon: float) -> float | None:
         """Return the attack's step size, or None if the optimizer uses no step size.

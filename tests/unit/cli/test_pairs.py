@@ -5,10 +5,8 @@ import pandas as pd
 import pytest
 import torch
 
-from supcore.attack.sup.optimization import SupOptions, optimize_sup
 from supcore.cli.common.options import chosen_network
-from supcore.data import find_pairs, read_pair
-from supcore.data.dataset import StereoDataset, cropped
+from supcore.data import read_pair
 from supcore.data.image_io import read_image, write_image
 from supcore.networks import load_pretrained
 from supcore.perturbation import StereoPerturbation
@@ -98,29 +96,6 @@ def test_a_targeted_sup_shifts_disparities(tmp_path):
         moved[shift] = float((network.predict(*StereoPerturbation.load(path)(*views)) - network.predict(*views)).mean())
         assert "shift" in supcore("show", path)
     assert moved["4"] > 0 > moved["-4"]
-
-
-def test_a_sup_begun_with_an_earlier_release_keeps_the_step_rule_of_that_release(tmp_path, caplog):
-    """``sign`` in f40571a, with steps of a fifth of epsilon."""
-    pair = corner(tmp_path, 64, 64)
-    samples = cropped(find_pairs(*pair[1::2]))
-    network = chosen_network("psmnet", "demo", (), None, None, "cpu")
-    pairs = StereoDataset(samples, (64, 64))
-    options = SupOptions(alpha=0.02 / 5, step_rule="sign", batch=1, steps=11, checkpoint_every=10)
-
-    def stop(step, row):
-        if step > 10:
-            raise KeyboardInterrupt
-
-    begun, whole = tmp_path / "begun.safetensors", tmp_path / "whole.safetensors"
-    checkpoint = tmp_path / ".begun.safetensors.unfinished"
-    sup = StereoPerturbation((64, 64), (64, 64), 0.02)
-    with pytest.raises(KeyboardInterrupt):
-        optimize_sup(network, sup, pairs, pairs, options, checkpoint=checkpoint, progress=stop)
-    supcore("attack", *DEMO, *pair, "-o", begun, "--steps", 11)
-    assert "starting over" not in caplog.text
-    supcore("attack", *DEMO, *pair, "-o", whole, "--steps", 11, "--step-rule", "sign")
-    assert begun.read_bytes() == whole.read_bytes()
 
 
 @pytest.mark.parametrize(

@@ -36,6 +36,7 @@ sups:
   weights: [used, own]
   sizes: [tile64]
   epsilons: [0.02]
+  step_rule: spectral
   steps: 64
   batch: 1
 evaluation: {datasets: {kitti2015: {split: test, weights: [used, own]}}}
@@ -149,6 +150,8 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
         ("sups: {sources: {psmnet: {stripes: 400}}}", "for each network by a search with 400 predictions"),
         ("sups: {sources: {each_network: {}, psmnet: {seeds: [1, 2]}}}", "seed 0 (RAFT small); seeds 1 and 2 (PSMNet)"),
         ("sups: {step_rule: multistart}", "a total of 64 steps of the multistart optimizer"),
+        ("sups: {step_rule: multistart, steps: null}", "a total of 144 steps of the multistart optimizer"),
+        ("sups: {step_rule: multistart, steps: null}", "at ε = 0.02 is then continued until the validation error"),
         ("sups: {sources: {each_network_stripes: {stripes: quick, transfer: false}}}", "| searched stripes "),
         ("sups: {sources: {psmnet: {}}}", "No SUP is optimized on RAFT small."),
         ("networks: {mccnn: {weights: {own: {untrained: true}}}}", "For MC-CNN, the perturbed images are converted"),
@@ -229,6 +232,15 @@ def test_the_protocol_names_the_exceptions_that_the_jobs_recorded(printed, tmp_p
         "SUPs from PSMNet are computed in bfloat16.",
     ):
         assert words in text
+
+
+@pytest.mark.parametrize("study", ["transfer", "ranking"])
+def test_the_note_and_the_protocol_name_the_sups_that_were_still_growing(printed, tmp_path, study):
+    for source, convergence in (("psmnet", "growing"), ("raft_small", "converged")):
+        metadata = {"settings": {"convergence": convergence}, "device": {"precision": "float32"}}
+        write_json(tmp_path / f"sups/{source}/used/tile64_eps0.02/seed0/sup.json", metadata)
+    for part in printed("sups: {step_rule: multistart, steps: null}", study).split("## Protocol"):
+        assert "SUPs from PSMNet were still growing stronger" in part
 
 
 @pytest.mark.parametrize("study", ["transfer", "ranking"])

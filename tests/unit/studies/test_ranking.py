@@ -16,8 +16,12 @@ from supcore.studies import make_study
 from tests.unit.reporting.test_printed_tables import NAMES
 from tests.unit.studies.rows import frame, row
 
-STUDY = make_study("ranking", {})
-TABLE = frame(
+METHODS = {}
+for network in ("psmnet", "aanet"):
+    METHODS[network] = {"converges": [0.02]}
+    METHODS[f"{network}_scene_stripes"] = {"is_scene": True}
+STUDY = make_study("ranking", {"methods": METHODS})
+SQUARE = frame(
     [
         row("psmnet", "none", 2.0),
         row("psmnet", "noise", 2.5),
@@ -37,6 +41,17 @@ TABLE = frame(
         row("idle", "psmnet", 3.0),
     ]
 )
+
+
+def weak_shapes(network, **place):
+    """A tall tile and stripes that follow the scene, which a rank requires. They change no highest error."""
+    return [
+        row(network, f"{network}_tall", 6.0, size="tall64", **place),
+        row(network, f"{network}_scene_stripes", 6.0, size="full", **place),
+    ]
+
+
+TABLE = frame([*SQUARE.to_dict("records"), *weak_shapes("psmnet"), *weak_shapes("aanet")])
 
 
 @pytest.fixture(autouse=True)
@@ -85,8 +100,10 @@ def test_a_weak_sup_on_a_second_dataset_is_no_failed_attack():
             row("aanet", "aanet", white_box, dataset=dataset),
             row("aanet", "aanet_stripes", stripes, dataset=dataset),
         ]
+        rows += weak_shapes("psmnet", dataset=dataset)
     images = {"size": "small", "truth": "all pixels", "unlike_paper": []}
-    settings = {"images": dict.fromkeys(errors, images), "methods": {"psmnet": {"dataset": "kitti2015"}}}
+    settings = {"images": dict.fromkeys(errors, images), "methods": dict(METHODS)}
+    settings["methods"]["psmnet"] = {"dataset": "kitti2015", "converges": [0.02]}
     for name in ("ranking", "transfer"):
         matrices = make_study(name, settings).matrices(frame(rows))
         texts = {matrix._dataset: to_markdown(matrix) for matrix in matrices if "D1 error" in matrix.caption}
@@ -108,7 +125,7 @@ def test_bad1_is_ranked_where_it_was_measured_and_a_single_seed_is_not_mentioned
     )
     matrices = list(STUDY.matrices(frame([*measured.to_dict("records"), *other.to_dict("records")])))
     (bad1,) = (matrix for matrix in matrices if matrix.label.endswith("bad1"))
-    assert bad1.cells.loc["psmnet", "worst"] == "90.0"
+    assert bad1.cells.loc["psmnet", "worst"] == "94.0"
     assert "seed" not in "".join(map(to_markdown, matrices))
 
 
@@ -118,6 +135,35 @@ def test_the_csv_file_has_the_same_numbers_and_ranks_only_unmarked_networks():
     assert ranking.loc["epe", ["stripes", "worst", "worst_seed"]].loc["psmnet"].tolist() == [3, 9, 0]
     assert ranking.loc["d1", "rank"].dropna().to_dict() == {"aanet": 1, "psmnet": 2}
     assert ranking.loc["d1", "mark"].tolist() == ["", "", "at least", "transfer only"]
+
+
+def ranked_networks(table, **settings):
+    ranking = make_study("ranking", {"methods": METHODS} | settings).derive({"transfer": table})
+    return {metric: set(rows.dropna(subset="rank")["target"]) for metric, rows in ranking.groupby("metric")}
+
+
+def test_an_attack_that_was_still_growing_has_no_rank():
+    recorded = {"growing": [["psmnet", "tile64", 0.02, 1]]}
+    assert ranked_networks(TABLE, recorded=recorded) == {"d1": {"aanet"}, "epe": {"aanet"}}
+
+
+def test_a_fixed_number_of_steps_has_a_rank_only_above_50_percent():
+    methods = METHODS | {"psmnet": {}, "aanet": {"converges": [0.01]}}
+    assert ranked_networks(TABLE, methods=methods) == {"d1": {"psmnet"}, "epe": {"psmnet"}}
+    d1, _ = make_study("ranking", {"methods": methods}).matrices(TABLE)
+    assert "AANet, because the attacks took a fixed number of steps" in to_markdown(d1)
+
+
+def test_without_ground_truth_there_are_no_ranks():
+    assert ranked_networks(TABLE.assign(reference="clean")) == {"d1": set(), "epe": set()}
+
+
+@pytest.mark.parametrize("missing", ["aanet_tall", "aanet_scene_stripes"])
+def test_no_column_is_called_worst_unless_every_network_faced_all_shapes(missing):
+    table = TABLE[TABLE["source"] != missing]
+    assert ranked_networks(table)["d1"] == {"psmnet"}
+    d1, _ = STUDY.matrices(table)
+    assert cells(d1)[0] == "network clean noise stripes transfer white-box highest"
 
 
 def test_each_dataset_and_epsilon_has_a_table_even_without_ground_truth():
@@ -143,11 +189,11 @@ TALL = [
     row("psmnet", "psmnet_tall", 20.0, size="tall64"),
     row("psmnet", "psmnet_scene_stripes", 64.0, size="full", half=5),
 ]
-WITH_TALL = frame([*TABLE.to_dict("records"), *TALL])
+WITH_TALL = frame([*SQUARE.to_dict("records"), *TALL])
 
 
 def test_the_ranking_and_its_marks_take_the_strongest_shape(tmp_path):
-    square, _ = STUDY.matrices(TABLE)
+    square, _ = STUDY.matrices(SQUARE)
     tall, _ = STUDY.matrices(WITH_TALL)
     assert [line.replace("*", "") for line in cells(tall)[1:3]] == [
         "PSMNet 2.0 2.5 64.0 15.0 60.0† 64.0 1–2",
@@ -172,7 +218,7 @@ def test_the_function_leaderboard_needs_no_arguments_to_agree_with_the_ranking()
 
 def test_tall_sups_change_no_printed_transfer_table_unless_they_are_all_that_is_selected():
     transfer = make_study("transfer", {})
-    assert list(map(cells, transfer.all_matrices(WITH_TALL))) == list(map(cells, transfer.all_matrices(TABLE)))
+    assert list(map(cells, transfer.all_matrices(WITH_TALL))) == list(map(cells, transfer.all_matrices(SQUARE)))
     assert len(list(transfer.matrices(frame(TALL[:1])))) == 2
 
 

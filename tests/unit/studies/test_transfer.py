@@ -57,8 +57,9 @@ def test_the_remedy_is_not_what_has_been_tried():
     assert make_study("transfer", {}).failed_attacks(errors) == [
         f"the white-box attack on PSMNet has failed: on {display_names.display_name(errors['dataset'][0])} at "
         "epsilon 0.02, D1 is 10.0 % under the white-box SUP, but 30.0 % under lines; set sups.step_rule: multistart"
+        " and sups.steps: null"
     ]
-    assert "increase sups.steps" in make_study("transfer", {"multistarts": ["psmnet"]}).failed_attacks(errors)[0]
+    assert "judge the network" in make_study("transfer", {"multistarts": ["psmnet"]}).failed_attacks(errors)[0]
 
 
 def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(published):

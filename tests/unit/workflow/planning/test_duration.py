@@ -61,7 +61,7 @@ def test_weights_given_by_path_take_as_long_as_the_same_weights_given_by_name(tm
         jobs = [("train_sup", sup) for sup in plan.all_sups if sup["source"] == "psmnet"]
         return Duration(PlannedStudies(plan), lambda **_: tmp_path).sentence(jobs, 1)
 
-    assert said("kitti15").endswith("depending on the CPU")
+    assert "on the CPU. In addition, each SUP whose error stays below 50 % takes up to 17000 more" in said("kitti15")
     assert said(str(tmp_path / "psmnet.tar")) == said("kitti15")
 
 
@@ -75,7 +75,8 @@ def test_the_template_needs_no_timing_and_many_untimed_networks_are_named(tmp_pa
         return sentence
 
     config = merged(["examples/compare.yaml"])
+    config["sups"]["steps"] = 144
     assert said(config).endswith("depending on the CPU")
-    config = merged(["examples/compare.yaml"])
+    config = merged(["examples/compare.yaml"], sups={"steps": 144})
     config["networks"] |= {name: {"architecture": "psmnet", "weights": "demo"} for name in "abcd"}
     assert said(config).endswith("plus an unknown time for a, b, c, d")

@@ -106,19 +106,37 @@ def test_alpha_is_a_source_s_own_its_network_s_that_of_the_epsilon_or_the_common
 @pytest.mark.parametrize(
     ("keys", "rule", "momentum", "alpha"),
     [
-        ({}, "spectral", 0.95, None),
+        ({}, "multistart", 0.95, None),
         ({"alpha": 0.001}, "clip", 0, 0.001),
         ({"step_rule": "clip"}, "clip", 0, 0.0001),
         ({"step_rule": "sign", "momentum": 0.5}, "sign", 0.5, 0.004),
         ({"step_rule": "spectral", "alpha_of_epsilon": 0.2}, "spectral", 0.95, None),  # for sources with another rule
     ],
 )
-def test_the_step_rule_is_spectral_unless_there_is_an_alpha_and_steps_have_a_default(keys, rule, momentum, alpha):
+def test_the_step_rule_is_multistart_unless_there_is_an_alpha_and_steps_have_a_default(keys, rule, momentum, alpha):
     config = changed("sups.network_alpha", ABSENT)
     del config["sups"]["alpha"]
     config["sups"] |= keys
     options = checked_plan(config).source("psmnet").options(0.02)
     assert (options["step_rule"], options["momentum"], options.get("alpha")) == (rule, momentum, alpha)
+
+
+@pytest.mark.parametrize(
+    ("keys", "steps", "converges"),
+    [
+        ({}, [None, None], [True, True]),
+        ({"steps": 144}, [144, 144], [False, False]),
+        ({"further_steps": 6}, [None, 6], [True, False]),
+        ({"sources": {"psmnet": {"target": {"shift": 5}}}}, [144, 144], [False, False]),
+        ({"step_rule": "spectral"}, [None, None], [False, False]),
+    ],
+)
+def test_multistart_converges_unless_it_has_steps_or_a_target(keys, steps, converges):
+    config = changed("sups.step_rule", "multistart")
+    config["sups"] |= keys
+    source = checked_plan(config).source("psmnet")
+    assert [source.options(epsilon)["steps"] for epsilon in (0.02, 0.005)] == steps
+    assert [source.converges(epsilon) for epsilon in (0.02, 0.005)] == converges
 
 
 def test_with_further_steps_other_epsilons_start_from_the_sup_of_the_first():
