@@ -218,9 +218,8 @@ def _ranking_note(
             if row["warnings"]:
                 reason = in_words(row["warnings"][0]).partition(".")[0].replace("White-box", "white-box")
             networks_by_reason.setdefault(reason, []).append(display_name(row["target"]))
-    problem = "the worst error may be too low for" if is_second_dataset else "the attack may have failed on"
     for reason, networks in networks_by_reason.items():
-        sentences.append(f"At least (≥): {problem} {', '.join(networks)}, because {reason}.")
+        sentences.append(f"At least (≥): the error may be far too low for {', '.join(networks)}, because {reason}.")
     if any(standing(row) == "transfer only" for row in board):
         sentences.append("Transfer only: not attacked directly, so the worst error may be far too low.")
     if any(_miniature(row) for row in board):
