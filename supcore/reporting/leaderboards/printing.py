@@ -216,7 +216,9 @@ def _ranking_note(
         if standing(row) == "at least":
             reason = "no gradients were used"
             if row["warnings"]:
-                reason = in_words(row["warnings"][0]).partition(".")[0].replace("White-box", "white-box")
+                reason = in_words(row["warnings"][0]).partition(".")[0]
+            if reason[1:2].islower():  # the reason continues a sentence, but "SUPs" keeps its capitals
+                reason = reason[0].lower() + reason[1:]
             networks_by_reason.setdefault(reason, []).append(display_name(row["target"]))
     for reason, networks in networks_by_reason.items():
         sentences.append(f"At least (≥): the error may be far too low for {', '.join(networks)}, because {reason}.")

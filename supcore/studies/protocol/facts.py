@@ -175,7 +175,7 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
     facts["step_rule"] = source.attack["step_rule"]
     if source._optimizer.rounds:
-        facts["starts"], _ = source._optimizer.schedule(source.attack["steps"] or MULTISTART_STEPS)[0]
+        facts["starts"], _ = source._optimizer.schedule(source.attack.get("steps") or MULTISTART_STEPS)[0]
     facts["converges"] = [float(epsilon) for epsilon in source.settings["epsilons"] if source.converges(epsilon)]
     facts["selection"] = source.selection
     facts["second_start"] = source.second_start

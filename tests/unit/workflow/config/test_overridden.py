@@ -36,7 +36,7 @@ EVERY_SOURCE = {"sups": {"sources": {"each_network": {"steps": 8}, "each_network
         ([{"datasets": {"kitti2015": {"image_size": [256, 512]}}}, {"image_size": [256, 768]}], "kitti2015.image_size"),
         ([{"networks": {"aanet": {"options": {"align_corners": True}}}}], None),
         (
-            [{"networks": {"aanet": {"options": {"align_corners": True}, "weights": {"a": {"registry": "kitti15"}}}}}],
+            [{"networks": {"aanet": {"options": {"align_corners": False}, "weights": {"a": {"registry": "kitti15"}}}}}],
             "because weights.aanet.kitti15 in config/weights.yaml overrides it",
         ),
     ],

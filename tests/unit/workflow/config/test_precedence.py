@@ -156,7 +156,7 @@ def test_a_whole_configuration_with_a_momentum_of_zero_names_the_default_rule(tm
     file = tmp_path / "mine.yaml"
     file.write_text("sups: {momentum: 0}")
     (line,) = prefer_own_settings({"sups": {"momentum": 0}}, [file])
-    assert "mine.yaml weakens the optimizer spectral in the defaults" in line
+    assert "mine.yaml weakens the optimizer multistart in the defaults" in line
 
 
 def test_own_epsilons_seeds_networks_and_sources_count_on_the_open_data_sets(configured):

@@ -135,7 +135,7 @@ def test_multistart_converges_unless_it_has_steps_or_a_target(keys, steps, conve
     config = changed("sups.step_rule", "multistart")
     config["sups"] |= keys
     source = checked_plan(config).source("psmnet")
-    assert [source.options(epsilon)["steps"] for epsilon in (0.02, 0.005)] == steps
+    assert [source.options(epsilon).get("steps") for epsilon in (0.02, 0.005)] == steps
     assert [source.converges(epsilon) for epsilon in (0.02, 0.005)] == converges
 
 
