@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, get_args
 
 from supcore.utils.plain_numbers import make_fields_plain
+from supcore.utils.validation.limits import LARGEST_BATCH, LONGEST_SIDE, MOST_STEPS, check_limit
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -125,6 +126,9 @@ class SupOptions:
 
     def __post_init__(self) -> None:
         make_fields_plain(self)
+        check_limit("steps", self.steps, MOST_STEPS)
+        check_limit("batch", self.batch, LARGEST_BATCH)
+        check_limit("crop_size", self.crop_size, LONGEST_SIDE)
 
     @property
     def _optimizer(self) -> Optimizer:
@@ -347,6 +351,8 @@ class PerImageOptions:
 
     def __post_init__(self) -> None:
         make_fields_plain(self)
+        for name in ("steps", "restarts", "draws"):
+            check_limit(name, getattr(self, name), MOST_STEPS)
         if self.steps < 1 or self.restarts < 1 or self.draws < 1:
             raise ValueError(
                 f"steps, restarts and draws must be positive, got {self.steps}, {self.restarts} and {self.draws}"
