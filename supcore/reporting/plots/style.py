@@ -1,6 +1,7 @@
 """Define the common style of all figures, and save figures reproducibly."""
 
 import math
+import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -142,6 +143,16 @@ def series_colors(names: Iterable[str]) -> dict[str, str]:
     return {name: look["color"] for name, look in series_looks(names).items()}
 
 
+def _wrap_titles(figure: Figure) -> None:
+    """Break titles that are wider than the figure. Matplotlib's own wrapping parses dollar signs as math text."""
+    for title in figure.texts:
+        lines = title.get_text().splitlines()
+        width = max(map(len, lines), default=0)  # in characters
+        while width > 1 and title.get_window_extent().width > 0.97 * figure.bbox.width:
+            width -= 1
+            title.set_text("\n".join(textwrap.fill(line, width) for line in lines))
+
+
 @styled
 def save_figure(figure: Figure, paths: Iterable[str | Path]) -> None:
     """Write a figure to each path, in the format of its suffix (.pdf, .png or .svg).
@@ -151,8 +162,7 @@ def save_figure(figure: Figure, paths: Iterable[str | Path]) -> None:
     Raises:
         SupError: the suffix is not supported, or the file cannot be written.
     """
-    for title in figure.texts:
-        title.set_wrap(True)  # a title that is wider than the figure would be cut off
+    _wrap_titles(figure)
     for path in map(Path, paths):
         if path.suffix not in _METADATA:
             raise SupError(f"{path}: figures are written as .pdf, .png or .svg; choose one of these suffixes")

@@ -161,9 +161,11 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
         shutil.copytree(cache / "eth3d" / source, tmp_path / "eth3d" / scene)
     assert "uses fixed pairs" in run("benchmark", "--open-data", *SGM, *PAIRS).stderr
 
-    mine = ("--network", MATCHER, "--option", "max_disparity=32", "--root", str(tmp_path), "--effort", "0.002")
+    monkeypatch.chdir(tmp_path)  # a stored command has placeholders for other folders
+    (tmp_path / "cache").symlink_to(cache)
+    mine = ("--network", MATCHER, "--option", "max_disparity=32", "--root", "eth3d", "--effort", "0.002")
     mine += ("--recipe", "my training")
-    done = run("benchmark", "--open-data", *mine, "--seed", 2, "--cache", cache, "-o", tmp_path / "mine.json")
+    done = run("benchmark", "--open-data", *mine, "--seed", 2, "--cache", "cache", "-o", tmp_path / "mine.json")
     assert "on 15 scenes of ETH3D of 48x128, with perturbations optimized on the other fold" in done.stdout
     lines = [line.strip() for line in done.stdout.splitlines()]
     (hitnet,) = (line for line in lines if line.startswith("HITNet ") and "int8" not in line)
