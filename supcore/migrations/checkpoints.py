@@ -25,7 +25,8 @@ def comparable_jobs(stored: Job, current: Job) -> tuple[Job, Job]:
     ):
         stored = _without_steps(stored)
 
-    unknown = [key for key in ("source_files", "opened_files") if key not in str(stored)]
+    later_keys = ("source_files", "opened_files", "frozen_weights", "extension_code")
+    unknown = [key for key in later_keys if key not in str(stored)]
     params = stored.get("rest", {}).get("params")
     if params is not None and "versions" not in params:  # up to 0.2.0, with hashes of the library's code
         stored = stored | {"rest": stored["rest"] | {"params": params | {"versions": []}}}

@@ -5,8 +5,9 @@ truth (``supervised``). ``finetuning/`` adds perturbations, and can use the netw
 ``pseudo_labels``. ``distillation/`` uses the predictions of another network as labels. ``distributed`` trains in
 several processes.
 
-``defense`` implements :func:`supcore.defend`. It trains the network with the ``defaults``, and compares the errors
-``before_after`` the training under new ``attacks``. ``removed_methods`` protects checkpoints that cannot be resumed.
+``defense`` implements :func:`supcore.defend`. It trains the ``callers_network`` with the ``defaults``, and compares the
+errors ``before_after`` the training under new ``attacks``, which gives a ``defense_result``. ``removed_methods``
+protects checkpoints that cannot be resumed.
 """
 
 from typing import TYPE_CHECKING

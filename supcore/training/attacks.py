@@ -2,8 +2,6 @@
 
 from collections.abc import Sequence
 from copy import deepcopy
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import torch
 from torch import Tensor
@@ -18,6 +16,7 @@ from supcore.networks.acceleration import accelerate
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files.scratch import scratch_folder
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 TILE_WIDTH = 64  # px
@@ -56,10 +55,10 @@ def tall_sup(
     if start is None:
         start = torch.zeros(2, 3, height, min(TILE_WIDTH, width))
     sup = StereoPerturbation.from_tiles(start[0], start[1], (height, width), epsilon)
-    with TemporaryDirectory() as folder:
+    with scratch_folder() as folder:
         try:
             optimize_sup(
-                network, sup, given_pairs(training), given_pairs(validation), options, checkpoint=Path(folder, "sup.pt")
+                network, sup, given_pairs(training), given_pairs(validation), options, checkpoint=folder / "sup.pt"
             )
         except (NoGradientError, NotFiniteError):
             text = (

@@ -5,7 +5,8 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from copy import deepcopy
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from statistics import fmean
 from typing import Any
 
 import torch
@@ -18,15 +19,19 @@ from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, strongest_stripes
 from supcore.attack.sup.convergence import Continuation, Step
 from supcore.attack.sup.reference_pairs import split_pairs
-from supcore.data.dataset import StereoDataset
+from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.data.given_pairs import cropped_pair
-from supcore.errors import NoGradientError, NotFiniteError
+from supcore.errors import NoGradientError, NotFiniteError, SupError
+from supcore.evaluation.conditions import Batch, Condition, Views
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, following, following_tilt
 from supcore.networks import StereoNetwork
-from supcore.networks.spec.advice import option_text
+from supcore.networks.determinism import repeatable_prediction
+from supcore.networks.output_checks import network_name
+from supcore.networks.spec.advice import advice, option_text
 from supcore.perturbation import StereoPerturbation
 from supcore.training.attacks import TILE_WIDTH, attack_target, tall_sup, window
+from supcore.training.batches import LEAST_TRUTH
 from supcore.training.check_budget import (
     CROP_WIDTH,
     FOLLOWED_PAIRS,
@@ -36,92 +41,28 @@ from supcore.training.check_budget import (
     Efforts,
 )
 from supcore.training.defaults import METHOD
+from supcore.training.defense_result import DefenseResult, Errors
 from supcore.training.finetuning import mixed_weights
 from supcore.training.pseudo_labels import labeled
-from supcore.training.validation import validate
+from supcore.training.validation import mean_errors, validate
 from supcore.utils.runtime.progress import Pace
 from supcore.utils.runtime.seeding import derived_seed
+from supcore.utils.validation.plausibility import noting_doubts
 
 EPSILON = 0.02
 SHARES = (0.0, 0.25, 0.5)  # fractions of the original weights at which errors are reported
+# The fractions that are tried if the clean error is too high. A blend with more is no defense, but it lets a trial,
+# whose few steps disturb the weights without improving them, run to its end.
+FALLBACK_SHARES = (0.25, 0.5, 0.75)
+TRIAL_SHARES = (*FALLBACK_SHARES, 0.9, 0.97)
+DARKNESS = 0.25  # the brightness of the dark pairs, relative to the checked pairs
 ATTACKED_PAIRS = 20  # the number of training pairs that the attacks use, as in our experiments with `compare`
 
-# Warn if the clean D1 after training exceeds MOST_TIMES_BEFORE * (D1 before training) + MOST_POINTS_MORE.
+# Weights fail the check if their clean D1 exceeds MOST_TIMES_BEFORE * (D1 before training) + MOST_POINTS_MORE.
 MOST_TIMES_BEFORE = 1.5
 MOST_POINTS_MORE = 1.0
 MOST_CHANGED = 10.0  # without ground truth: the largest acceptable D1 (%) against the original clean predictions
 LEAST_GAIN = 0.1  # minimum relative reduction of the attacked error
-
-ROWS = {
-    "clean": "D1 on clean images",
-    "attacked": "D1 under the strongest new attack",
-    "lagging": "pixels that do not follow a shifted view",
-    "lagging_tilt": "pixels that do not follow a tilted view",
-}
-
-
-@dataclass(frozen=True)
-class Errors:
-    """The errors of one set of weights on the checked pairs, in percent.
-
-    Attributes:
-        clean: D1 on the clean pairs.
-        attacked: the highest D1 under a new SUP and under new stripes, at epsilon 0.02.
-        lagging: the pixels whose disparity does not follow a shift of the right view; None if it was not measured.
-        lagging_tilt: the same for a shift that grows from row to row.
-    """
-
-    clean: float
-    attacked: float
-    lagging: float | None = None
-    lagging_tilt: float | None = None
-
-
-@dataclass(frozen=True)
-class DefenseResult:
-    """The result of :func:`supcore.defend`. ``print`` shows the errors as a table.
-
-    Attributes:
-        method: the name of the fine-tuning method.
-        before: the errors of the original weights, with the attributes ``clean`` and ``attacked`` (D1 in percent), and
-            ``lagging`` and ``lagging_tilt`` (the percentage of pixels that do not follow a shifted or tilted right
-            view). None if no pixel of the checked pairs has a label.
-        after: the same for the network's new weights.
-        blends: the errors for several fractions of the original weights, including those of ``before`` and ``after``.
-        original_share: the fraction of the original weights in the new weights.
-        reference: ``ground_truth``, or ``clean`` for the original network's predictions on the clean pairs.
-        pairs: the number of checked pairs.
-        is_held_out: whether these pairs were excluded from the training.
-        warnings: problems of the result, each with a remedy.
-    """
-
-    method: str
-    before: Errors | None
-    after: Errors | None
-    blends: Mapping[float, Errors]
-    original_share: float
-    reference: str
-    pairs: int
-    is_held_out: bool
-    warnings: list[str]
-
-    def __str__(self) -> str:
-        noun = "pair" if self.pairs == 1 else "pairs"
-        title = f"On {self.pairs} {noun}, {'held out' if self.is_held_out else 'trained on'}"
-        if self.before is None or self.after is None:
-            return f"{title}: no error can be measured, since no pixel has a label"
-        reference = "ground truth" if self.reference == "ground_truth" else "the original network's clean predictions"
-        lines = [f"{title}: errors against {reference}", f"{'':50}before   after"]
-        for attribute, name in ROWS.items():
-            values = getattr(self.before, attribute), getattr(self.after, attribute)
-            before, after = ("–" if value is None else f"{value:.1f} %" for value in values)
-            lines.append(f"  {name:46}{before:>8}{after:>8}")
-        lines.append(f"{'D1 by fraction of original weights':48}   clean  attacked")
-        for share, errors in sorted(self.blends.items()):
-            name = f"{share:g} (result)" if share == self.original_share else f"{share:g}"
-            lines.append(f"  {name:46}{errors.clean:6.1f} %{errors.attacked:8.1f} %")
-        lines.append("The result has priority in the attacks, so the other attacked errors may be too low.")
-        return "\n".join(lines)
 
 
 class DefenseCheck:
@@ -136,6 +77,13 @@ class DefenseCheck:
         size: (H, W) to which the pairs are cropped. No pair may be smaller.
         efforts: the lengths of the attacks.
         seed: the seed of the training. The attacks derive random streams from it that the training does not use.
+
+    Attributes:
+        limit: the highest clean D1 in percent that passes the check.
+        failed: the clean D1 in percent for each fraction of the original weights that has failed the check.
+
+    Raises:
+        SupError: no pixel of the checked pairs has a label.
     """
 
     def __init__(
@@ -156,6 +104,16 @@ class DefenseCheck:
         self._has_truth = any(pair.disparity.any() for pair in self._pairs)
         if not self._has_truth:
             self._pairs = [labeled(network, pair) for pair in self._pairs]
+        if not any(pair.disparity.any() for pair in self._pairs):
+            raise SupError(
+                f"{network_name(network)}: its predictions for the two views of the last pairs agree on no pixel, so "
+                f"the result cannot be checked; check the order of the views, or raise {option_text('held_out')}"
+            )
+        self._predicted = [_with_prediction(network, pair) for pair in self._pairs]
+        self.limit = MOST_CHANGED
+        if self._has_truth:
+            self.limit = MOST_TIMES_BEFORE * self._clean_error() + MOST_POINTS_MORE
+        self.failed: dict[float, float] = {}
 
         # Tiles and stripes repeat horizontally, so the attacks need only the central part of very wide images.
         height, width = size
@@ -173,8 +131,52 @@ class DefenseCheck:
             if not pair.disparity.any():
                 self._validation[index] = labeled(network, pair)
 
+    def choose_blend(self, least_share: float) -> float | None:
+        """Blend the network's fine-tuned weights with the original weights until their clean error passes the check.
+
+        Robustness falls with the fraction of the original weights, so the first blend that passes is the most robust.
+
+        Args:
+            least_share: the first fraction of the original weights to try, in [0, 1).
+
+        Returns:
+            The fraction in the network's new weights. None if no blend passes; the network is then unchanged.
+
+        Raises:
+            SupError: the training has changed no weight.
+        """
+        weights = self._network.named_parameters()
+        if all(name in self._original and weight.equal(self._original[name]) for name, weight in weights):
+            raise SupError(
+                f"{network_name(self._network)}: the training has changed no weight; check that its output depends on "
+                "trainable weights, and that the ground truth is within its range"
+            )
+        tuned = deepcopy(self._network.state_dict())
+        fallbacks = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
+        for share in [least_share, *(share for share in fallbacks if share > least_share)]:
+            self._network.load_state_dict(mixed_weights(tuned, self._original, share) if share else tuned)
+            error = self._clean_error()
+            if error <= self.limit:
+                return share
+            self.failed[share] = error
+        self._network.load_state_dict(tuned)
+        return None
+
+    def _clean_error(self) -> float:
+        """Return the clean D1 of the current weights in percent; 100 if they are too damaged to be evaluated."""
+        network = attack_target(self._network)
+        # The error itself decides about damaged weights, and doubts about their output would blame the network.
+        with noting_doubts(despite_doubts=True, warn=lambda text: None):
+            try:
+                return validate(network, self._pairs)["d1"]
+            except SupError:
+                maps = (repeatable_prediction(network, *pair.views(network.device)) for pair in self._pairs)
+                if all(disparity.isfinite().all() for disparity in maps):
+                    raise
+                return 100.0
+
     def after_training(self, share: float, is_held_out: bool, log: Callable[[str], object]) -> DefenseResult:
-        """Attack the new weights, the original weights and their blends.
+        """Attack the new weights, the original weights, and their blends that have not failed the check.
 
         Args:
             share: the fraction of the original weights in the network's new weights, in [0, 1).
@@ -182,10 +184,6 @@ class DefenseCheck:
             log: called with a line before each attack.
         """
         efforts = self._efforts
-        reference = "ground_truth" if self._has_truth else "clean"
-        result = DefenseResult(METHOD, None, None, {}, share, reference, len(self._pairs), is_held_out, [])
-        if not any(pair.disparity.any() for pair in self._pairs):
-            return replace(result, warnings=self._training_warnings())
 
         # Attack every blend anew, because a perturbation for other weights would overstate its robustness. The
         # strongest perturbations of the new and the original weights compensate for the shorter attacks on the blends.
@@ -193,15 +191,15 @@ class DefenseCheck:
         after, of_new, is_growing = self.converged_errors(log)
         log("Attacking the original weights")
         with self._blended(1.0, share):
-            before, of_original = self._errors(efforts.others, [], tests_guessing=True)
+            before, of_original = self._errors(efforts.others, [], tests_side_effects=True)
         blends = {share: after, 1.0: before}
         for other in SHARES:
-            if other not in blends:
+            if other not in blends and other > max(self.failed, default=-1):
                 log(f"Attacking the blend with {option_text('original_share', other)}")
                 with self._blended(other, share):
-                    blends[other], _ = self._errors(efforts.others, [of_new, of_original], tests_guessing=False)
+                    blends[other], _ = self._errors(efforts.others, [of_new, of_original], tests_side_effects=False)
 
-        warnings = [*self._training_warnings(), *self._result_warnings(before, after)]
+        warnings = [*self._range_warnings(), *self._result_warnings(before, after)]
         if is_growing:
             warnings.append(f"{STILL_GROWING}; test the weights with supcore benchmark")
         if efforts.is_shortened:
@@ -209,7 +207,19 @@ class DefenseCheck:
                 "the attacks were shortened, so the attacked error may be far too low; test the weights with "
                 "supcore benchmark"
             )
-        return replace(result, before=before, after=after, blends=blends, warnings=warnings)
+        return DefenseResult(
+            method=METHOD,
+            before=before,
+            after=after,
+            blends=blends,
+            failed=self.failed,
+            original_share=share,
+            reference="ground_truth" if self._has_truth else "clean",
+            coverage=100 * fmean(float((pair.disparity > 0).float().mean()) for pair in self._pairs),
+            pairs=len(self._pairs),
+            is_held_out=is_held_out,
+            warnings=warnings,
+        )
 
     @contextmanager
     def _blended(self, share: float, present_share: float) -> Iterator[None]:
@@ -224,13 +234,15 @@ class DefenseCheck:
         finally:
             self._network.load_state_dict(tuned)
 
-    def _errors(self, effort: float, known: list[Tensor], tests_guessing: bool) -> tuple[Errors, Tensor]:
+    def _errors(self, effort: float, known: list[Tensor], tests_side_effects: bool) -> tuple[Errors, Tensor]:
         """Return the errors of the current weights, and the strongest of the new and the ``known`` 2×3×H×w tiles."""
         network = attack_target(self._network)
         candidates = known if known and effort < LEAST_EFFORT else [*self._attack(network, effort), *known]
         attacked = [self._error_under(network, tiles) for tiles in candidates]
         errors = Errors(validate(network, self._pairs)["d1"], max(attacked))
-        if tests_guessing:
+        if tests_side_effects:
+            dark = mean_errors(network, self._pairs, Condition("dark", perturb=_darkened))
+            errors = replace(errors, dark=dark["d1"], changed=validate(network, self._predicted)["d1"])
             pairs = [self._pairs[index] for index in evenly_spaced(range(len(self._pairs)), FOLLOWED_PAIRS)]
             shifted = following(network, pairs)
             tilted = following_tilt(network, pairs)
@@ -248,7 +260,7 @@ class DefenseCheck:
         Returns:
             The errors, the strongest 2×3×H×w tiles, and whether the error was still growing at the limit on the steps.
         """
-        errors, tiles = self._errors(self._efforts.result, [], tests_guessing=True)
+        errors, tiles = self._errors(self._efforts.result, [], tests_side_effects=True)
         if not self._efforts.further_steps or errors.attacked > DECIDED_ERROR:
             return errors, tiles, False
 
@@ -299,14 +311,9 @@ class DefenseCheck:
         tiles = tall_sup(network, self._attacked, selecting, EPSILON, options)
         return [stripes] if tiles is None else [stripes, tiles]
 
-    def _training_warnings(self) -> list[str]:
-        """Return the warnings about a training that could not learn anything."""
+    def _range_warnings(self) -> list[str]:
+        """Return a warning if the training could not use most of the ground truth."""
         warnings = []
-        weights = self._network.named_parameters()
-        if all(name in self._original and weight.equal(self._original[name]) for name, weight in weights):
-            warnings.append(
-                "no weight has changed, so the network is no more robust; check its loss and the ground truth"
-            )
         limit = getattr(self._network.options, "max_disparity", None) or math.inf
         truth = torch.cat([pair.disparity[pair.disparity > 0] for pair in self._pairs])
         beyond = 100 * float((truth >= limit).float().mean())
@@ -318,16 +325,32 @@ class DefenseCheck:
         return warnings
 
     def _result_warnings(self, before: Errors, after: Errors) -> list[str]:
-        """Return the warnings about a harmful or ineffective result."""
+        """Return the warnings about a result that guesses or is ineffective."""
         warnings = []
-        if after.clean > (MOST_TIMES_BEFORE * before.clean + MOST_POINTS_MORE if self._has_truth else MOST_CHANGED):
-            remedy = f"raise {option_text('original_share')}, or lower {option_text('learning_rate')}"
-            warnings.append(f"the network got much worse on clean images; {remedy}")
         lags_shift = (after.lagging or 0) > max(MOST_LAGGING, before.lagging or 0)
         lags_tilt = (after.lagging_tilt or 0) > (before.lagging_tilt or 0) + MOST_LAGGING
         if lags_shift or lags_tilt:
             remedy = f"raise {option_text('clean_share')}, or add scenes"
             warnings.append(f"the network now guesses disparities instead of matching the views; {remedy}")
         if after.attacked > (1 - LEAST_GAIN) * before.attacked:
-            warnings.append(f"the network is hardly more robust; raise {option_text('steps')}")
+            remedy = guard_advice() if self.failed and not self._efforts.is_trial else f"raise {option_text('steps')}"
+            warnings.append(f"the network is hardly more robust; {remedy}")
         return warnings
+
+
+def guard_advice() -> str:
+    """Return the remedy for a network that fine-tuning cannot make robust without harming it."""
+    guard = advice(python="supcore.guard(network)", command="--guard", configuration="a guard")
+    return f"use {guard}, which leaves the network's weights unchanged"
+
+
+def _with_prediction(network: StereoNetwork, pair: StereoPair) -> StereoPair:
+    """Label every pixel of a pair with the network's prediction."""
+    disparity = repeatable_prediction(network, *pair.views(network.device))[0].cpu()
+    return replace(pair, disparity=disparity.nan_to_num(0, 0, 0).clamp(min=LEAST_TRUTH))
+
+
+def _darkened(batch: Batch) -> Views:
+    """Return the views of a batch as an 8-bit camera records them with a shorter exposure."""
+    left, right = ((255 * DARKNESS * view).round() / 255 for view in (batch.left, batch.right))
+    return left, right

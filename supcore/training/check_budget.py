@@ -44,6 +44,11 @@ class Efforts(NamedTuple):
     is_shortened: bool
     further_steps: int
 
+    @property
+    def is_trial(self) -> bool:
+        """Whether the training is too short to defend the network."""
+        return self.further_steps == 0
+
 
 def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, steps: int) -> Efforts:
     """Return the efforts for a check on ``pairs`` pairs of ``size`` (H, W), after a training of ``steps`` steps."""

@@ -1,6 +1,8 @@
 """Make a network robust with one call."""
 
+import itertools
 import logging
+import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -20,7 +22,7 @@ from supcore.errors import SupError
 from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
 from supcore.evaluation.predictions import judge_matcher
-from supcore.networks import StereoNetwork
+from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.base import folded_error
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.loading.finetuning_deltas import origin_header
@@ -28,18 +30,23 @@ from supcore.networks.output_checks import network_name
 from supcore.networks.spec.advice import advice, option_text
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import origin_of, record_origin
-from supcore.training.before_after import DefenseCheck, DefenseResult
-from supcore.training.check_budget import check_efforts
+from supcore.training.attacks import window
+from supcore.training.before_after import DefenseCheck, guard_advice
+from supcore.training.callers_network import borrowed
+from supcore.training.check_budget import Efforts, check_efforts
 from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST_HELD_OUT, Settings, default_settings
-from supcore.training.finetuning import AlternatingFinetuning, Finetuning
-from supcore.training.options import TrainingOptions
+from supcore.training.defense_result import DefenseResult
+from supcore.training.finetuning import AlternatingFinetuning
+from supcore.training.options import Piecewise, TrainingOptions
 from supcore.training.pseudo_labels import MOST_PAIRS
-from supcore.training.removed_methods import protect_checkpoint, unfinished_job
+from supcore.training.removed_methods import protect_checkpoint
+from supcore.training.trainable import check_adapters, check_precision
 from supcore.training.trainer import Row, train_stereo
+from supcore.utils.cache.compute_once import lock_job
+from supcore.utils.files import check_output, remove_leftovers
 from supcore.utils.files.scratch import scratch_folder
 from supcore.utils.plain_numbers import to_builtin
 from supcore.utils.process.default_device import cpu_as_default
-from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.inputs import InputError
@@ -48,6 +55,9 @@ from supcore.utils.validation.limits import LARGEST_BATCH, MOST_STEPS, check_lim
 logger = logging.getLogger(__name__)
 
 Log = Callable[[str], object]
+
+LEAST_SCHEDULED_STEPS = 3  # SOAP only prepares itself in the first step, and the last step has a rate of almost zero
+FIRST_RATE = 1 / 25  # the learning rate of the first step, relative to its peak
 
 
 @cpu_as_default()
@@ -68,6 +78,7 @@ def defend(
     held_out: int | None = None,
     seed: int = 0,
     checkpoint: str | Path | None = None,
+    rejected: str | Path | None = None,
     log: Log | None = None,
     on_trained: Callable[[dict[str, Any]], object] | None = None,
 ) -> DefenseResult:
@@ -76,7 +87,10 @@ def defend(
     Ground truth is optional. The errors are measured on held-out pairs, with new attacks at epsilon 0.02. Settings that
     are None receive defaults that suit the size of the network; ``supcore defend --help`` lists them. The training
     modes and ``requires_grad`` flags of the network, and the global random number generators, are the same afterwards.
-    Frozen parameters are not trained, unless all parameters are frozen.
+    Frozen parameters are not trained, unless all parameters are frozen. A caller's autocast is suspended.
+
+    If the clean error rises too much, the new weights are blended with the original weights until it passes the check.
+    After any error or interruption, the network has its original weights.
 
     Args:
         network: the network, which is trained on its device. For a module that :func:`~supcore.from_module` wraps, the
@@ -91,24 +105,26 @@ def defend(
         learning_rate: the peak learning rate.
         epsilons: the bounds of the perturbations during training, for images in [0, 1].
         clean_share: the fraction of crops that are not perturbed, in [0, 1).
-        original_share: the fraction of the original weights in the result, in [0, 1).
+        original_share: the least fraction of the original weights in the result, in [0, 1).
         held_out: the number of pairs, taken from the end, that are only used to measure the errors. The default is a
             fifth of the pairs, at least 1 and at most 10. With 0, the errors are measured on training pairs.
         seed: the seed of the crops, the perturbations and the attacks.
-        checkpoint: a file from which an interrupted call resumes, if it receives the original weights again. The file
-            is deleted when the training is finished.
+        checkpoint: a file from which an interrupted call resumes, also if only the check was unfinished. Only one call
+            can use it at a time, and it is deleted at the end.
+        rejected: the file that receives the fine-tuned weights if no blend passes the check. By default, it is next to
+            ``checkpoint``, or else in ``TMPDIR``. An existing file is not replaced; the name gets a number instead.
         log: called with lines about the settings and the progress. By default, they go to the logger ``supcore`` at the
             level INFO, and the warnings of the result at the level WARNING. A terminal also shows a progress bar.
-        on_trained: called before the errors are measured, with the ``metadata`` for
-            :func:`~supcore.networks.save_weights`. Use it to save the weights as early as possible.
+        on_trained: called when the new weights have passed the check of their clean error, before they are attacked,
+            with the ``metadata`` for :func:`~supcore.networks.save_weights`. Use it to save them as early as possible.
 
     Returns:
         The errors: for example, ``result.before.attacked`` and ``result.after.clean`` are D1 in percent. Print the
-        result to see all of them, and read ``result.warnings``.
+        result to see all of them, and read ``result.original_share`` and ``result.warnings``.
 
     Raises:
-        SupError: a pair or an argument is invalid, the network cannot be trained, or the checkpoint belongs to a
-            removed method.
+        SupError: a pair or an argument is invalid, the network cannot be trained, no blend passes the check, or the
+            checkpoint is in use or belongs to a removed method.
     """
     check_method(method, checkpoint)
     _check_trainable(network)
@@ -119,33 +135,48 @@ def defend(
     _check_numbers(given, crop_size)
     say = log or logger.info
 
-    with _training_state(network, seed), scratch_folder() as folder:
-        checkpoint = Path(checkpoint or folder / "checkpoint.pt")
+    if rejected is None and checkpoint is not None:
+        rejected = f"{checkpoint}.rejected.safetensors"
+
+    with reserved(checkpoint) as checkpoint, borrowed(network, derived_seed(seed, "defend")):
+        check_precision(network, (torch.float16, torch.bfloat16))
 
         # Split the pairs, and complete the settings.
         dataset = given_pairs(pairs, read, seed=seed)
-        held_out = _held_out_count(held_out, len(dataset), checkpoint)
+        held_out = _held_out_count(held_out, len(dataset))
         training, checked, size = _split(dataset, held_out)
         parameter_count = sum(parameter.numel() for parameter in network.parameters())
         settings = replace(default_settings(parameter_count, thorough), **given)
-        options = _training_options(network, settings, crop_size or _crop_size(network, size), seed)
-        _check_inputs(network, training, checked)
+        default_crop = _crop_size(network, size)
+        options = _training_options(network, settings, crop_size or default_crop, seed)
+        _check_inputs(network, training, checked, default_crop)
         used = evenly_spaced(range(len(training)), MOST_PAIRS)
         _describe(settings, options, len(used), thorough, say)
 
         # Train the network, and record what its weights have seen.
         efforts = check_efforts(network, size, len(checked), settings.steps)
         check = DefenseCheck(network, training, checked, size, efforts, seed)
-        header = origin_header(network, settings.original_share)
-        _train(network, training, options, _extension(settings, seed, say), checkpoint, say)
-        header |= tuning_header_of(network, training, used)
-        header["defense"] = METHOD
-        record_origin(network, origin_of(network), **header)
+        header = origin_header(network, 0.0) | tuning_header_of(network, training, used) | {"defense": METHOD}
+        _train(network, training, options, _extension(settings, seed, say), checkpoint, efforts, say)
+
+        # Choose the blend by its clean error, so that the long attack is spent only on weights that are kept.
+        share = check.choose_blend(settings.original_share)
+        if check.failed:
+            header["failed_share"] = max(check.failed)
+        if share is None:
+            file = _unused_name(rejected)
+            save_weights(network, file, header)
+            checkpoint.unlink(missing_ok=True)
+            raise _rejection(check, file)
+        header["original_share"] = share
+        if check.failed:
+            say(f"Using {option_text('original_share', share)}, because the clean error is too high with less")
         if on_trained:
             on_trained(header)
-        checkpoint.unlink(missing_ok=True)
 
-        result = check.after_training(settings.original_share, held_out > 0, say)
+        result = check.after_training(share, held_out > 0, say)
+        record_origin(network, origin_of(network), **header)
+        checkpoint.unlink(missing_ok=True)
     if log is None:
         for warning in result.warnings:
             logger.warning("Warning: %s", warning)
@@ -186,8 +217,8 @@ def _check_numbers(given: dict[str, Any], crop_size: object) -> None:
         check_crop_size(crop_size)
 
 
-def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:
-    """Return how many of the ``count`` pairs to hold out. A resumed run that trained on all pairs holds out none."""
+def _held_out_count(given: int | None, count: int) -> int:
+    """Return how many of the ``count`` pairs to hold out."""
     if given is not None:
         if not isinstance(given, int) or not 0 <= given < count:
             raise InputError(
@@ -195,8 +226,6 @@ def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:
                 f"from 0 to {count - 1}"
             )
         return given
-    if unfinished_job(checkpoint).get("training", {}).get("pairs") == count:
-        return 0
     return min(max(1, count // 5), MOST_HELD_OUT, count - 1)
 
 
@@ -230,59 +259,50 @@ def _crop_size(network: StereoNetwork, image_size: tuple[int, int]) -> tuple[int
 def _training_options(
     network: StereoNetwork, settings: Settings, crop_size: tuple[int, int], seed: int
 ) -> TrainingOptions:
+    is_scheduled = settings.steps >= LEAST_SCHEDULED_STEPS
     return TrainingOptions(
         steps=settings.steps,
         batch=settings.batch,
-        learning_rate=settings.learning_rate,
+        learning_rate=settings.learning_rate if is_scheduled else Piecewise((FIRST_RATE * settings.learning_rate,)),
         augmentation=AugmentationOptions((crop_size[0], crop_size[1]), vertical_flip=0, color=0, view_color=0),
         gradient_clip=1.0,
         max_target=getattr(network.options, "max_disparity", None),
         freeze_batch_norm_from=0,  # the batches are too small to estimate new statistics
         seed=seed,
         checkpoint_every=min(settings.steps, CHECKPOINT_EVERY),
-        optimizer="soap",
+        optimizer="soap" if is_scheduled else "adam",
     )
 
 
-def _extension(settings: Settings, seed: int, say: Log) -> Finetuning:
-    """Build the training extension that perturbs the crops."""
-    return AlternatingFinetuning(
-        settings.epsilons,
-        probability=1 - settings.clean_share,
-        seed=seed,
-        log=say,
-        original_share=settings.original_share,
-    )
+def _extension(settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
+    """Build the training extension that perturbs the crops. It does not blend the weights, because the check does."""
+    return AlternatingFinetuning(settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say)
 
 
-def _check_inputs(network: StereoNetwork, training: StereoDataset, checked: StereoDataset) -> None:
+def _check_inputs(
+    network: StereoNetwork, training: StereoDataset, checked: StereoDataset, crop_size: tuple[int, int]
+) -> None:
     """Report the problems that would make the training useless."""
     choose_range(network, checked)
     doubt_guess(network, checked, JUDGED_PAIRS)
     check_range(network, training)
+    check_adapters(network, *window(training[0], crop_size, 0).views(network.device))
     judge_matcher(network, checked)
     doubt_repetition(network, *checked[0].views(network.device))
 
 
 # ---- the training ----------------------------------------------------------------------------------------------------
 @contextmanager
-def _training_state(network: StereoNetwork, seed: int) -> Iterator[None]:
-    """Enable training within the block, and restore the modes, flags and gradients of the caller afterwards."""
-    modes = {module: module.training for module in network.modules()}
-    flags = [(parameter, parameter.requires_grad, parameter.grad) for parameter in network.parameters()]
-    random_state = forked_random_state(network.device, derived_seed(seed, "defend"))
-    with random_state, torch.inference_mode(False), torch.enable_grad():
-        try:
-            network.eval()
-            if not any(requires_grad for _, requires_grad, _ in flags):
-                network.requires_grad_()  # a class written for inference may have frozen all parameters
-            yield
-        finally:
-            for parameter, requires_grad, gradient in flags:
-                parameter.requires_grad_(requires_grad)
-                parameter.grad = gradient
-            for module, was_training in modes.items():
-                module.training = was_training
+def reserved(checkpoint: str | Path | None) -> Iterator[Path]:
+    """Yield the caller's checkpoint, which no other run can use within the block, or else a temporary one."""
+    if checkpoint is None:
+        with scratch_folder() as folder:
+            yield folder / "checkpoint.pt"
+        return
+    check_output(Path(checkpoint))
+    with lock_job(checkpoint, minutes=0, work="defending a network with the same output"):
+        remove_leftovers(checkpoint)
+        yield Path(checkpoint)
 
 
 def _describe(settings: Settings, options: TrainingOptions, pair_count: int, thorough: bool, say: Log) -> None:
@@ -302,17 +322,25 @@ def _train(
     network: StereoNetwork,
     pairs: StereoDataset,
     options: TrainingOptions,
-    extension: Finetuning,
+    extension: AlternatingFinetuning,
     checkpoint: Path,
+    efforts: Efforts,
     say: Log,
 ) -> None:
     steps = options.length(len(pairs))
-    progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every)
+    progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every, time_left=extension.seconds_left)
+    has_estimated = False
 
     def report_step(step: int, row: Row) -> None:
-        # Progress lines that include the loss are logged immediately. Including it at the first checkpoint shows the
-        # remaining time early.
-        progress(step, f"loss {row['loss']:.4f}" if step in (options.checkpoint_every, steps) else "")
+        # Progress lines that include the loss are logged immediately, which shows the time left as soon as it is known.
+        nonlocal has_estimated
+        is_first_estimate = not has_estimated and step < steps and extension.seconds_left(step) is not None
+        is_urgent = is_first_estimate or step in (options.checkpoint_every, steps)
+        progress(step, f"loss {row['loss']:.4f}" if is_urgent else "")
+        if is_first_estimate:
+            has_estimated = True
+            length = "" if efforts.is_trial else f", whose attack takes up to {efforts.further_steps} further steps"
+            say(f"That time includes the attacks during the training, but not the closing check{length}")
 
     train_stereo(
         network,
@@ -322,4 +350,23 @@ def _train(
         progress=report_step,
         extension=extension,
         on_start=progress.begin,
+    )
+
+
+# ---- weights that fail the check -------------------------------------------------------------------------------------
+def _unused_name(rejected: str | Path | None) -> Path:
+    """Return a path for rejected weights that replaces no file."""
+    if rejected is None:
+        return Path(tempfile.mkdtemp(prefix="supcore-"), "rejected.safetensors")
+    first = Path(rejected)
+    numbered = (first.with_stem(f"{first.stem}{number}") for number in itertools.count(2))
+    return next(file for file in itertools.chain([first], numbered) if not file.exists())
+
+
+def _rejection(check: DefenseCheck, file: Path) -> SupError:
+    """Return the error for a training of which no blend has passed the check."""
+    return SupError(
+        f"fine-tuning raised the clean D1 to {check.failed[min(check.failed)]:.1f} %, and no blend with the original "
+        f"weights stays within the limit of {check.limit:.1f} %; the rejected weights are in {file}; lower "
+        f"{option_text('learning_rate')}, or {guard_advice()}"
     )

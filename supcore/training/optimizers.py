@@ -1,5 +1,7 @@
 """Training optimizers: Adam, as in the published recipes, and SOAP, for runs of a few hundred steps."""
 
+import sys
+from contextlib import suppress
 from typing import Any
 
 import torch
@@ -19,13 +21,33 @@ def new_optimizer(groups: list[dict[str, Any]], options: TrainingOptions) -> Opt
     if options.optimizer == "adam":
         return torch.optim.Adam(groups, lr=rate)
 
-    from pytorch_optimizer import SOAP  # imported only when needed, because the import takes seconds
-
-    optimizer: Optimizer = SOAP(
+    optimizer: Optimizer = _soap_class()(
         groups, lr=rate, betas=(0.9, 0.99), weight_decay=0, merge_dims=True, max_precondition_dim=LONGEST_AXIS
     )
     optimizer.register_step_post_hook(_arrange_as_in_checkpoints)
     return optimizer
+
+
+def _soap_class() -> Any:
+    """Import SOAP, which takes seconds, whatever the state of the package ``transformers`` is.
+
+    SOAP does not use that package, but its library imports it whenever it is installed.
+    """
+    with suppress(Exception):  # a broken installation can raise any exception type
+        from pytorch_optimizer import SOAP
+
+        return SOAP
+
+    # Python treats a module as not installed while its entry is None.
+    transformers = sys.modules.get("transformers")
+    sys.modules["transformers"] = None  # type: ignore[assignment]
+    try:
+        from pytorch_optimizer import SOAP
+    finally:
+        del sys.modules["transformers"]
+        if transformers is not None:
+            sys.modules["transformers"] = transformers
+    return SOAP
 
 
 def _arrange_as_in_checkpoints(optimizer: Optimizer, *_: object) -> None:

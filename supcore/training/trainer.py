@@ -1,8 +1,9 @@
 """Train a stereo network, by default on ground truth and with the network's own loss."""
 
+import inspect
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from copy import deepcopy
 from functools import partial
 from pathlib import Path
@@ -16,6 +17,7 @@ from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
 from supcore.networks.output_checks import is_of_library, network_name
+from supcore.networks.spec.origin_and_options import origin_of, record_origin
 from supcore.training.distillation import Distillation
 from supcore.training.distributed import Shard, freeze_batch_norm, run_processes, training_statistics
 from supcore.training.finetuning import Finetuning, mixed_weights
@@ -23,6 +25,8 @@ from supcore.training.optimizers import new_optimizer
 from supcore.training.options import TrainingOptions
 from supcore.training.removed_methods import protect_checkpoint
 from supcore.training.supervised import Supervised
+from supcore.training.trainable import check_precision
+from supcore.utils.cache.hashing import digest_of
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.runtime.seeding import derived_seed, torch_generator
@@ -48,8 +52,8 @@ def train_stereo(
     """Train ``network`` in place and leave it in evaluation mode.
 
     Every random draw depends only on the seed and the step, so a run that resumes from ``checkpoint`` ends with the
-    same weights as an uninterrupted run. A run resumes only if the options, the initial weights, the contents of all
-    pairs and ``identity`` are unchanged. ``identity`` contains any additional plain values that affect the result. The
+    same weights as an uninterrupted run. A run resumes only if the options, the initial and frozen weights, the code,
+    all pairs and ``identity`` are unchanged. ``identity`` contains any other plain values that affect the result. The
     caller must delete the checkpoint. With several processes, each process imports the main module, which must
     therefore use an ``if __name__ == "__main__"`` guard. ``on_start`` is called just before the first step.
 
@@ -58,8 +62,8 @@ def train_stereo(
 
     Raises:
         SupError: the network has no trainable weights, a built-in network has no ground truth within its range, the
-            last batch of an epoch is too small for the processes, the checkpoint belongs to a removed method, or the
-            training diverges.
+            last batch of an epoch is too small for the processes, the checkpoint belongs to a removed method, the
+            weights are float16, most gradients are not finite, or the training diverges.
     """
     if not hasattr(training, "identity"):
         raise SupError(
@@ -70,6 +74,7 @@ def train_stereo(
         raise SupError(f"{type(network).__name__} has no weights to train; set its weights to 'untrained'")
     if not any(parameter.requires_grad for parameter in network.parameters()):
         raise SupError(f"{type(network).__name__}: all of its weights are frozen; call requires_grad_() on some")
+    check_precision(network, (torch.float16,))
     method = _method_of(extension)
     lack = _lack_of_truth(training, options) if method._needs_truth else None
     if lack:
@@ -89,6 +94,8 @@ def train_stereo(
     job["training"] = training.identity()
     if extension is not None:
         job |= extension.identity()
+    job["frozen_weights"] = digest_of([name for name, weight in network.named_parameters() if not weight.requires_grad])
+    job["extension_code"] = digest_of(_own_code(extension))
     job["versions"] = versions_of("images", "networks", "training")
     job["rest"] = dict(identity or {})
     protect_checkpoint(checkpoint, job)
@@ -109,6 +116,19 @@ def train_stereo(
 def _method_of(extension: Finetuning | Distillation | None) -> Supervised:
     """Return the object that provides the batches and the loss. A user's extension need not subclass ``Supervised``."""
     return extension if isinstance(extension, Supervised) else Supervised()
+
+
+def _own_code(extension: object) -> list[str]:
+    """Return the names of the user's classes that an extension is built from, and the source code of their methods."""
+    texts = []
+    for kind in type(extension).__mro__:
+        if kind.__module__.partition(".")[0] in ("supcore", "abc", "builtins"):
+            continue
+        texts.append(kind.__qualname__)
+        for method in filter(inspect.isfunction, vars(kind).values()):
+            with suppress(OSError):  # generated methods have no source code
+                texts.append(inspect.getsource(method))
+    return texts
 
 
 def _lack_of_truth(pairs: StereoDataset, options: TrainingOptions) -> str | None:
@@ -159,6 +179,7 @@ def _train(
                 if progress:
                     progress(finished, run.history[-1])
         network.load_state_dict(run.result())
+    record_origin(network, origin_of(network), original_share=None, failed_share=None)  # they described earlier weights
     network.eval()
     return run.history
 
@@ -189,6 +210,7 @@ class _Run:
         self.best: tuple[float, Weights] | None = None
         self._original = _copy_weights(network)
         self._losses: list[float] = []
+        self._skipped = 0  # the steps since the last checkpoint whose gradient was not finite
 
     def _groups_by_rate(self) -> list[dict[str, Any]]:
         """Group the parameters by learning rate factor. The first group has the full rate, shown in the history."""
@@ -203,6 +225,7 @@ class _Run:
         self.method._begin(self.options, None if state is None else state.get("method"))
         if state is None:
             return 0
+        self.network.train()  # the mode in which it was saved, on which the weights of merging adapters depend
         for name in ("network", "optimizer", "schedule"):
             getattr(self, name).load_state_dict(state[name])
         self.history = state["history"]
@@ -213,7 +236,12 @@ class _Run:
         """Take one optimizer step; ``shared`` is the network as :meth:`Shard.distribute` returns it."""
         network = self.network
         left, right, target = (tensor.to(network.device) for tensor in batch[:3])
-        self.method._before_step(network, step, batch[3:])
+        try:
+            self.method._before_step(network, step, batch[3:])
+        except SupError as error:  # a method may attack the current weights here
+            if step == 0 or "disparities that are not finite" not in str(error):
+                raise
+            raise _divergence(step) from error
         extra_block = False
         if self.extension is not None:
             left, right = self.extension.perturb(network, step, left, right, target)
@@ -238,11 +266,25 @@ class _Run:
         self.optimizer.zero_grad(set_to_none=True)
         with network._foreign.surrounded(network):
             torch.autograd.backward(loss)
-        if self.options.gradient_clip is not None:
-            torch.nn.utils.clip_grad_norm_(self.parameters, self.options.gradient_clip)
+        if not torch.nn.utils.clip_grad_norm_(self.parameters, self.options.gradient_clip or math.inf).isfinite():
+            self._skip(step)
         self.optimizer.step()
+        torch.clear_autocast_cache()  # a caller's autocast would keep using its copies of the previous weights
         self.schedule.step()
         self._losses.append(float(loss.detach()))
+
+    def _skip(self, step: int) -> None:
+        """Discard a gradient that is not finite, unless most gradients are."""
+        self.optimizer.zero_grad(set_to_none=True)
+        self._skipped += 1
+        name = network_name(self.network)
+        remedy = "add a small constant inside its square roots, logarithms and divisions"
+        if self._skipped > min(self.options.checkpoint_every, self.steps) / 2:
+            raise SupError(
+                f"{name}: its gradient is not finite in most steps up to step {step + 1}; {remedy}, or lower the "
+                "learning rate if the training has diverged"
+            )
+        report_failed_checks(FailedCheck(f"{name}: skipping the steps whose gradient is not finite; {remedy}"))
 
     def _loss(self, step: int, output: StereoOutput, target: Tensor) -> Tensor:
         """Compute the loss. A non-finite loss of finite predictions (a mean over no ground truth) becomes zero."""
@@ -253,15 +295,14 @@ class _Run:
             return loss
         maps = (output.disparity, *output.auxiliary)
         if not all(disparity.isfinite().all() for disparity in maps):
-            raise SupError(
-                f"the training diverged: disparities are not finite at step {step + 1}; lower the learning rate"
-            )
+            raise _divergence(step)
         return 0 * torch.stack([disparity.mean() for disparity in maps]).sum()
 
     def close_interval(self, step: int) -> bool:
         """Add a row to the history, in the first process only; returns whether this is the first process."""
         mean_loss = self.shard.mean(sum(self._losses) / len(self._losses), self.network.device)
         self._losses.clear()
+        self._skipped = 0
         if self.shard.rank > 0:
             return False
         row = {"step": step, "loss": mean_loss, "learning_rate": float(self.schedule.get_last_lr()[0])}
@@ -302,6 +343,7 @@ class _Run:
 
     def save(self, path: str | Path, job: dict[str, Any], step: int) -> None:
         """Write a checkpoint after ``step`` steps."""
+        self.network.train()
         state: dict[str, Any] = {"job": job, "step": step, "history": self.history, "best": self.best}
         for name in ("network", "optimizer", "schedule"):
             state[name] = getattr(self, name).state_dict()
@@ -309,6 +351,10 @@ class _Run:
         if method is not None:
             state["method"] = method
         save_checkpoint(path, state)
+
+
+def _divergence(step: int) -> SupError:
+    return SupError(f"the training diverged: disparities are not finite at step {step + 1}; lower the learning rate")
 
 
 def _copy_weights(network: StereoNetwork) -> Weights:

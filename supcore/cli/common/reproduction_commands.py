@@ -128,13 +128,6 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
     return shlex.join(["supcore", "benchmark", *words])
 
 
-def mixing_command(finished: Path) -> str:
-    """Return the command that blends the result of ``supcore defend`` with the original weights, in equal parts."""
-    words = _as_given("network", "weights", "options", "key", "as_published", "cache", "device", "seed")
-    words += ["--finished", str(finished), "--original-share", "0.5"]
-    return shlex.join(["supcore", "defend", *words, "-o", str(finished.with_stem(f"{finished.stem}_mixed"))])
-
-
 def _as_given(*names: str) -> list[str]:
     """Return the command-line tokens of the options in ``names`` (parameter names) that the user passed explicitly."""
     context = click.get_current_context()

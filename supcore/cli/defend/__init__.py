@@ -29,7 +29,7 @@ from supcore.cli.common.options import (
     truth_options,
     unfinished_work,
 )
-from supcore.cli.common.reproduction_commands import COMMAND, benchmark_command, command_without_output, mixing_command
+from supcore.cli.common.reproduction_commands import COMMAND, benchmark_command, command_without_output
 from supcore.cli.common.streams import is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.networks.spec.architecture import Architecture
@@ -106,8 +106,8 @@ def _default_of(setting: str) -> str:
 @click.option(
     "--original-share",
     type=click.FloatRange(0, 1, max_open=True),
-    help="Save a weighted average of the fine-tuned and the original weights, in which the original weights have this "
-    "fraction. Higher values reduce the clean error but increase the worst-case error. "
+    help="Save a weighted average of the fine-tuned and the original weights, in which the original weights have at "
+    "least this fraction. Higher values reduce the clean error but increase the worst-case error. "
     + _default_of("original_share"),
 )
 @click.option(
@@ -131,15 +131,19 @@ def defend(output: Path, **given: Any) -> None:
     the ground truth where it is available. The default settings suit the size of the network, and are printed at the
     start. In the defaults below, a small network is one with fewer than 200,000 parameters.
 
-    At the end, the command attacks the network with a new SUP and with new stripes. It prints the errors on held-out
-    pairs before and after fine-tuning, and for several values of --original-share. Confirm the result with `supcore
-    benchmark` on pairs that were not used for training.
+    The command then checks the clean error on held-out pairs. If it has risen too much, the new weights are blended
+    with the original weights until it passes. If no blend passes, the command fails, and keeps the weights as
+    NAME.rejected.safetensors.
+
+    At the end, the command attacks the network with a new SUP and with new stripes, and prints the errors before and
+    after fine-tuning. Confirm the result with `supcore benchmark` on pairs that were not used for training.
 
     If the command is interrupted, rerun it to resume.
     """
     from supcore import training
     from supcore.networks import save_weights
     from supcore.training.defense import check_method
+    from supcore.utils.files import remove_leftovers
 
     name = given["network"]
     if Architecture(name).is_onnx:
@@ -164,25 +168,30 @@ def defend(output: Path, **given: Any) -> None:
         while_training.enter_context(continuable(checkpoint))
 
         def save(header: dict[str, Any]) -> None:
-            # Save the weights before the check, which computes gradients on taller images and may run out of memory.
+            # Save the weights before the attacks, which compute gradients on taller images and may run out of memory.
+            remove_leftovers(output)
             save_weights(model, output, header | recorded_doubts() | {COMMAND: command_without_output()})
             while_training.close()
             stack.enter_context(_written_before(output, test))
             log_line(f"Checking {output}")
 
-        result = training.defend(model, pairs, **settings, checkpoint=checkpoint, log=log_line, on_trained=save)
+        # The folder of a streamed output is temporary.
+        rejected = None if is_streaming() else output.with_suffix(f".rejected{output.suffix}")
+        resumed_from = None if is_streaming() else checkpoint
+        result = training.defend(
+            model, pairs, **settings, checkpoint=resumed_from, rejected=rejected, log=log_line, on_trained=save
+        )
 
     click.echo(result)
     for warning in result.warnings:
         log_line(f"WARNING {warning}")
-    if not is_streaming():
-        log_line(f"To blend the result with the original weights, without retraining: {mixing_command(output)}")
     say_written(f"Wrote {output}. To test it on other pairs of this kind: {test}")
 
 
 def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> None:
     """Validate the options passed with ``--finished``, and write the blended weights."""
     from supcore.cli.defend.blend_weights import write_mix
+    from supcore.training.defense import reserved
 
     if not _is_given("original_share"):
         raise click.UsageError("--finished requires the fraction of the original weights; add --original-share")
@@ -190,7 +199,8 @@ def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> No
     for option in click.get_current_context().command.params:
         if option.name not in allowed and _is_given(str(option.name)):
             raise click.UsageError(f"{option.opts[0]} applies only to training, which --finished skips; remove it")
-    write_mix(finished, share, output, {name: given[name] for name in _OF_NETWORK})
+    with reserved(unfinished_work(output)):
+        write_mix(finished, share, output, {name: given[name] for name in _OF_NETWORK})
     say_written(f"Wrote {output}, in which the original weights have a fraction of {share:g}")
 
 
@@ -200,13 +210,13 @@ def _written_before(output: Path, test: str) -> Iterator[None]:
     try:
         yield
     except KeyboardInterrupt:
-        log_line(f"\nStopped. Training is complete, and {output} was written. To test it: {test}")
+        log_line(f"\nStopped. {output} was written. Rerun the command to finish its check, or test it: {test}")
         raise SystemExit(1) from None
     except Exception as error:  # a user's code can raise any exception type
         lack = lack_of_memory(error)
         cause = f"out of memory ({lack}) on whole pairs" if lack else sanitized(error, 300)
         where = " on a larger machine, or with a smaller --image-size" if lack else ""
-        click.echo(f"Error: {output} was written, but checking it failed: {cause}; test it{where}: {test}", err=True)
+        click.echo(f"Error: {output} was written, but attacking it failed: {cause}; test it{where}: {test}", err=True)
         raise SystemExit(1) from None
 
 

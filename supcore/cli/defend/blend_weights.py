@@ -27,7 +27,8 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
             weights.
 
     Raises:
-        SupError: ``finished`` was not fine-tuned from the original weights.
+        SupError: ``finished`` was not fine-tuned from the original weights, does not record how, or has failed the
+            closing check with this fraction.
     """
     original = chosen_network(**network_arguments, trains=True)
     tuned = chosen_network(**network_arguments | {"weights": finished, "key": None}, trains=True)
@@ -42,19 +43,22 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
     shapes = {name: value.shape for name, value in after.items() if isinstance(value, Tensor)}
     if any(name not in before or before[name].shape != shape for name, shape in shapes.items()):
         raise SupError(mismatch)
-    if recorded.original_hash is None:
-        report_failed_checks(
-            FailedCheck(f"{finished}: does not record its original weights; check that --weights specifies them")
-        )
-    elif recorded.original_hash != header["original_hash"]:
+    if recorded.original_hash not in (None, header["original_hash"]):
         report_failed_checks(FailedCheck(mismatch, is_strong=True))
-    if recorded.original_share is None:
-        report_failed_checks(
-            FailedCheck(
-                f"{finished}: does not record its original_share; assuming 0, which is too low if it was trained with "
-                "the stripes method"
-            )
+    if recorded.original_hash is None or recorded.original_share is None:
+        text = (
+            f"{finished}: does not record its original weights and their fraction in it; continue only if it was "
+            "fine-tuned from these --weights and never blended"
         )
+        report_failed_checks(FailedCheck(text, is_strong=True))
+    if recorded.failed_share is not None:
+        header["failed_share"] = recorded.failed_share
+        if share <= recorded.failed_share:
+            text = (
+                f"{finished}: its clean error failed the check up to an original share of {recorded.failed_share:g}; "
+                "raise --original-share"
+            )
+            report_failed_checks(FailedCheck(text, is_strong=True))
     present_share = 0.0 if recorded.original_share is None else recorded.original_share
     if not (isinstance(present_share, int | float) and 0 <= present_share < 1):
         raise SupError(f"{finished}: its original_share must be at least 0 and below 1; restore the file")

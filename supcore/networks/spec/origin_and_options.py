@@ -23,6 +23,7 @@ class WeightsOrigin:
         seen_pairs: hashes of the stereo pairs that the weights were fine-tuned on.
         original_hash: hash of the weights before fine-tuning.
         original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
+        failed_share: the highest such fraction with which the clean error failed the check of ``supcore defend``.
         defense: the method of ``supcore defend`` with which the weights were last fine-tuned.
         shipped: whether the file contains defended weights that ship with supcore.
         command: the command that wrote the file.
@@ -35,6 +36,7 @@ class WeightsOrigin:
     seen_pairs: list[str] | None = None
     original_hash: str | None = None
     original_share: Any = None
+    failed_share: float | None = None
     defense: str | None = None
     shipped: bool = False
     command: str | None = None
@@ -50,16 +52,18 @@ class WeightsOrigin:
         return cls(**entries)
 
     def inherited_header(self) -> dict[str, Any]:
-        """Return the header entries that remain valid after additional training of the weights."""
-        entries = {"seen_pairs": self.seen_pairs, "original_hash": self.original_hash, "defense": self.defense}
+        """Return the header entries that describe the fine-tuning, for a file to which the weights are saved again."""
+        names = ("seen_pairs", "original_hash", "original_share", "failed_share", "defense")
+        entries = {name: getattr(self, name) for name in names}
         return {name: value for name, value in entries.items() if value is not None}
 
 
-_TYPES = {
+_TYPES: dict[str, Any] = {
     "options": Mapping,
     "forward_arguments": Mapping,
     "open_ranges": Mapping,
     "seen_pairs": list,
+    "failed_share": int | float,
     "defense": str,
     "command": str,
 }

@@ -28,6 +28,7 @@ from supcore.training.finetuning.pool import Choice, Pool
 from supcore.training.finetuning.shifted_crops import moved_crop
 from supcore.training.options import TrainingOptions
 from supcore.training.pseudo_labels import LabeledPairs
+from supcore.training.time_left import TimeLeft
 from supcore.training.validation import validate
 from supcore.utils.files.scratch import scratch_folder
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
@@ -102,6 +103,10 @@ class AlternatingFinetuning(Finetuning):
         errors = validate(network, self.validation)
         return {"d1_clean": errors["d1"], "epe_clean": errors["epe"]}
 
+    def seconds_left(self, finished: int) -> float | None:
+        """Estimate the time that the running training needs after ``finished`` steps; None before its first pause."""
+        return self._time_left.seconds(finished)
+
     # ---- training data and loss --------------------------------------------------------------------------------------
 
     @contextmanager
@@ -143,6 +148,7 @@ class AlternatingFinetuning(Finetuning):
         self._steps = options.length(len(self._pairs))
         count = min(attack_count(self._steps) if self.attacks is None else self.attacks, self._steps)
         self._pauses = [self._steps * number // (count + 1) for number in range(1, count + 1)]
+        self._time_left = TimeLeft(self._steps, self._pauses)
         self._pool = Pool(None if state is None else state["pool"])
         self._profile: Tensor | None = None if state is None else state["profile"]
 
@@ -151,8 +157,10 @@ class AlternatingFinetuning(Finetuning):
 
     def _before_step(self, network: StereoNetwork, step: int, details: Sequence[Tensor]) -> None:
         self._rows, self._moves = details
+        self._time_left.begin_step(step)
         if step in self._pauses:
-            self._attack(attack_target(network), self._pauses.index(step))
+            with self._time_left.pause():
+                self._attack(attack_target(network), self._pauses.index(step))
 
     def _attack(self, network: StereoNetwork, number: int) -> None:
         """Run the attacks of one pause, and add their results to the pool."""

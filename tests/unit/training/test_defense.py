@@ -10,10 +10,12 @@ from docs.extensions.stored_runs import RUNS, plan_of
 from supcore import accelerate, defend, from_module, load_pretrained
 from supcore.data import StereoDataset, find_pairs
 from supcore.errors import SupError
+from supcore.metrics import d1_error
 from supcore.networks import build_network, save_weights
 from supcore.training import TrainingOptions, check_budget
 from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, FOR_LARGE, FOR_SMALL, THOROUGH, default_settings
 from supcore.training.defense import _training_options
+from supcore.training.time_left import TimeLeft
 from supcore.utils.files.tensors import read_tensors
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY
@@ -65,7 +67,7 @@ def test_a_users_model_is_trained_in_place_and_keeps_its_modes_and_flags(items, 
 
     assert (result.method, result.reference, result.pairs) == ("alternating", "clean", 1)
     assert result.before.clean == 0
-    assert result.blends[0.0] == result.after
+    assert result.blends[result.original_share] == result.after
     assert not model.matcher.features[0][0].weight.equal(before.matcher.features[0][0].weight)
     torch.testing.assert_close(frozen.state_dict(), before.matcher.aggregation.state_dict(), rtol=0, atol=0)
     assert all(module.training for module in model.modules())
@@ -78,6 +80,102 @@ def test_a_users_model_is_trained_in_place_and_keeps_its_modes_and_flags(items, 
     before.load_state_dict(tensors)
     torch.testing.assert_close(before.state_dict(), model.state_dict(), rtol=0, atol=0)
     assert (header["defense"], len(header["seen_pairs"])) == ("alternating", 3)
+    assert header["original_share"] == result.original_share
+
+
+def assert_same_weights(first, second):
+    torch.testing.assert_close(first.state_dict(), second.state_dict(), rtol=0, atol=0)
+
+
+def test_a_single_step_inside_autocast_is_taken_and_measured_with_the_new_weights(items):
+    model = Model()
+    pair = [view[None] / 255 for view in read(items[-1])]
+    original = wrapped(model).predict(*pair)
+    with torch.autocast("cpu", torch.bfloat16):
+        wrapped(model).predict(*pair)  # fills the cache of autocast
+        result = defend(wrapped(model), items, read=read, steps=1, learning_rate=2)
+        assert torch.is_autocast_enabled("cpu")
+        inside = wrapped(model).predict(*pair)
+    with torch.autocast("cpu", torch.bfloat16):
+        assert inside.equal(wrapped(model).predict(*pair))
+    assert result.before.changed == 0 < result.after.changed
+    assert result.after.changed == pytest.approx(float(d1_error(wrapped(model).predict(*pair), original)), abs=0.1)
+    assert result.before.dark > result.before.clean
+
+
+def test_a_call_that_stops_in_the_check_keeps_its_training_and_the_original_weights(items, tmp_path):
+    def stop(line):
+        if line.startswith("Attacking"):
+            raise KeyboardInterrupt
+
+    model = Model()
+    settings = {"read": read, "steps": 3, "checkpoint": tmp_path / "work"}
+    with pytest.raises(KeyboardInterrupt):
+        defend(wrapped(model), items, **settings, log=stop)
+    assert_same_weights(model, Model())
+    lines = []
+    defend(wrapped(model), items, **settings, log=lines.append)
+    assert not any(line.startswith("step") for line in lines)
+    assert not model.matcher.features[0][0].weight.equal(Model().matcher.features[0][0].weight)
+    assert not list(tmp_path.iterdir())
+
+
+class WithSquareRoot(Model):
+    def forward(self, left, right):
+        return super().forward(left, right) + (0 * self.matcher.features[0][0].weight.sum()).sqrt()
+
+
+class WithAdapter(Model):
+    """Adds its adapter to a frozen gain in ``eval()``. Its ``head`` is never used."""
+
+    def __init__(self):
+        super().__init__()
+        self.gain = nn.Parameter(torch.ones(()), requires_grad=False)
+        self.adapter = nn.Parameter(torch.tensor(0.125))
+        self.head = nn.Parameter(torch.ones(()))
+
+    def train(self, mode=True):
+        if mode != self.training:
+            self.gain.data += -self.adapter.data if mode else self.adapter.data
+        return super().train(mode)
+
+    def forward(self, left, right):
+        return super().forward(left, right) * (self.gain + self.adapter if self.training else self.gain)
+
+
+@pytest.mark.parametrize(
+    ("build", "message"),
+    [
+        (lambda: Model().half(), "cannot be trained in float16"),
+        (lambda: Model().bfloat16(), "cannot be trained in bfloat16"),
+        (WithSquareRoot, "its gradient is not finite"),
+        (WithAdapter, "weights adapter, head get no gradient"),
+    ],
+)
+def test_a_model_that_cannot_be_trained_is_refused_and_unchanged(items, build, message):
+    model = build()
+    with pytest.raises(SupError, match=message):
+        defend(wrapped(model), items, read=read, steps=3)
+    assert_same_weights(model, build())
+
+
+def test_a_frozen_adapter_and_an_unused_weight_are_accepted_and_the_adapter_is_unmerged_again(items):
+    model = WithAdapter()
+    model.adapter.requires_grad_(False)
+    defend(wrapped(model), items, read=read, steps=1)
+    assert (model.training, float(model.gain)) == (True, 1)
+
+
+def test_the_time_left_includes_the_pauses_and_is_unknown_before_the_first():
+    now = 0
+    time_left = TimeLeft(200, [50, 100, 150], clock=lambda: now)
+    time_left.begin_step(0)
+    now = 30
+    assert time_left.seconds(30) is None
+    with time_left.pause():
+        now += 400
+    now += 30
+    assert time_left.seconds(60) == 140 + 2 * 400
 
 
 class Interrupted(Model):
@@ -103,6 +201,7 @@ def test_a_run_that_stops_during_an_attack_resumes_to_the_same_weights(items, tm
     stopped.passes_left = 2 * 22 + 5
     with pytest.raises(KeyboardInterrupt):
         defend(wrapped(stopped), items, **settings)
+    assert_same_weights(stopped, Interrupted())
     lines = []
     defend(wrapped(resumed), items, **settings, log=lines.append)
     assert "resuming from step 30" in lines
@@ -118,9 +217,8 @@ class WithoutImageGradients(Model):
 def test_a_network_without_image_gradients_is_trained_against_stripes_with_a_warning(items):
     model = WithoutImageGradients()
     with noting_doubts() as doubts:
-        result = defend(wrapped(model), items, read=read, steps=2)
+        defend(wrapped(model), items, read=read, steps=2)
     assert any("attacked only with stripes" in text for text in doubts)
-    assert not any("no weight has changed" in text for text in result.warnings)
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,7 @@ from supcore.data import read_disparity
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 from supcore.networks import load_pretrained, save_weights
+from supcore.training.defense import reserved
 from supcore.utils.files.tensors import read_tensors
 from supcore.utils.runtime.progress import StepProgress
 from tests.toy_network import Toy, build_toy
@@ -100,26 +101,51 @@ def changed_truth(folder, change):
     return ("--disparity", folder)
 
 
-def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_path):
+def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_rejected(tmp_path):
     output = ("-o", tmp_path / "made.safetensors")
     gentle = run("defend", *DEMO, *SHORT, *TRUTH, *output)
     assert "3 pairs, crops" in gentle.stderr
     assert re.match(
         r"On 1 pair, held out: errors against ground truth\n.*\n  D1 on clean images +[\d.]+ %", gentle.stdout
     )
-    assert "much worse" not in gentle.stderr
+    assert re.search(r"D1 covers the \d+ % of the pixels that have ground truth", gentle.stdout)
     assert "WARNING the attacks were shortened, so the attacked error may be far too low" in gentle.stderr
-    rough = run("defend", *DEMO, *SHORT, *TRUTH, *output, "--learning-rate", 0.1, "--held-out", 0)
-    assert "On 4 pairs, trained on" in rough.stdout
-    assert "WARNING the network got much worse on clean images" in rough.stderr
+    earlier = output[1].read_bytes()
+
+    rough = ("defend", *DEMO, *SHORT, *TRUTH, *output, "--learning-rate")
+    assert "the training diverged" in refused(*rough, 1)
+    line = refused(*rough, 100, "--steps", 1)
+    rejected = tmp_path / "made.rejected.safetensors"
+    assert re.search(f"raised the clean D1 to .* are in {re.escape(str(rejected))}; .* use --guard", line)
+    assert sorted(tmp_path.iterdir()) == [rejected, output[1]]
+    assert output[1].read_bytes() == earlier
+    line = refused("defend", *DEMO, "--finished", rejected, "--original-share", 0.5, *output)
+    assert "failed the check up to an original share of 0.97" in line
 
 
-def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, monkeypatch):
+def test_the_checkpoint_of_other_settings_does_not_decide_which_pairs_are_held_out(tmp_path, monkeypatch):
     made = tmp_path / "made.safetensors"
     with monkeypatch.context() as patch:
         patch.setattr("supcore.training.defense.StepProgress", Interrupting)
-        run(*ON_TOY, "--held-out", 0, "-o", made)
-    assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
+        run(*ON_TOY, "--steps", 3, "--held-out", 0, "-o", made)
+    assert supcore(*ON_TOY, "--steps", 3, "-o", made).startswith("On 1 pair, held out")
+
+
+def test_a_second_run_cannot_write_the_output_of_a_running_one(weights, tmp_path):
+    made = tmp_path / "made.safetensors"
+    with reserved(tmp_path / ".made.safetensors.unfinished"):
+        assert "with the same output" in refused(*ON_TOY, "-o", made)
+        assert "with the same output" in refused(
+            "defend", *DEMO, "--finished", weights, "--original-share", 0.9, "-o", made
+        )
+    assert not list(tmp_path.iterdir())
+
+
+def test_weights_of_an_unknown_blend_are_not_blended_again(tmp_path):
+    save_weights(build_toy(seed=1), tmp_path / "tuned.safetensors")
+    command = ("defend", *TOY, "--finished", tmp_path / "tuned.safetensors", "--original-share", 0.5)
+    assert "does not record its original weights" in refused(*command, "-o", tmp_path / "mixed.safetensors")
+    supcore(*command, "--despite-doubts", "-o", tmp_path / "mixed.safetensors")
 
 
 def test_weights_that_are_not_finite_replace_no_file(small_network, tmp_path):
@@ -159,13 +185,12 @@ def test_a_network_as_people_write_it_is_trained_the_same_way_twice(tmp_path):
         torch.seed()
         done = run("defend", "--network", f"{__name__}:AsPeopleWriteIt", *SHORT, "--steps", 10, *truth, "-o", file)
         assert done.exit_code == 0, done.output
-        assert "no weight has changed" not in done.stderr
     assert files[0].read_bytes() == files[1].read_bytes()
 
 
-def test_a_training_that_changes_no_weight_says_so(tmp_path):
-    done = run("defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, "-o", tmp_path / "a.safetensors")
-    assert "WARNING no weight has changed" in done.stderr
+def test_a_training_that_changes_no_weight_fails(tmp_path):
+    line = refused("defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, "-o", tmp_path / "a.safetensors")
+    assert "the training has changed no weight" in line
 
 
 class OnlyForCrops(Toy):
@@ -180,9 +205,9 @@ def test_the_weights_outlive_a_check_that_fails(tmp_path):
     done = run("defend", "--network", f"{__name__}:OnlyForCrops", *SHORT, *TRUTH, "-o", made)
     assert done.exit_code != 0
     *_, line = done.stderr.splitlines()
-    assert line.startswith(f"Error: {made} was written, but checking it failed: out of memory")
+    assert line.startswith(f"Error: {made} was written, but attacking it failed: out of memory")
     assert "--batch" not in line
-    assert list(tmp_path.iterdir()) == [made]
+    assert sorted(tmp_path.iterdir()) == [tmp_path / ".made.safetensors.unfinished", made]
 
 
 def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such_pairs(tmp_path, monkeypatch):
@@ -207,7 +232,7 @@ def test_a_finished_file_gives_the_weights_and_the_printed_errors_of_any_other_s
     assert len({clean for _, clean in tables[0]}) > 2
     np.testing.assert_allclose(*np.array(tables, dtype=float), atol=0.11)  # the last printed digit
 
-    command = re.search("without retraining: supcore (.*)", second.stderr)[1].split()
+    command = ("defend", *TOY, "--finished", half, "--original-share", 0.5, "-o", mixed)
     supcore(*command, "--original-share", 0)
     torch.testing.assert_close(read_tensors(mixed)[0], read_tensors(plain)[0])
     assert read_tensors(mixed)[1]["seen_pairs"] == read_tensors(plain)[1]["seen_pairs"]
@@ -222,7 +247,7 @@ def test_a_full_temporary_folder_gets_one_line(tmp_path, monkeypatch):
 
 
 def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_path, monkeypatch):
-    for module in ("labels", "defense"):
+    for module in ("pseudo_labels", "defense"):
         monkeypatch.setattr(f"supcore.training.{module}.MOST_PAIRS", 2)
     made = tmp_path / "made.safetensors"
     supcore("defend", *TOY, *SHORT, *TRUTH, "--held-out", 0, "-o", made)
@@ -232,9 +257,15 @@ def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_pat
 
 
 @pytest.mark.promise
-def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
+def test_without_ground_truth_it_saves_the_first_blend_that_passes_its_check(tmp_path):
     harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
     said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output
     before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())
-    assert before == 0 < after
-    assert "much worse on clean images" in said
+    assert before == 0 <= after <= 10
+    failed = dict(re.findall(r"([\d.]+) \(fails the check\) +([\d.]+) %", said))
+    assert min(map(float, failed.values())) > 10
+    assert "of the pixels that pass a left-right check" in said
+    header = read_tensors(tmp_path / "a.safetensors")[1]
+    assert header["original_share"] > header["failed_share"] == max(map(float, failed))
+    assert f"{header['original_share']:g} (result)" in said
+    assert "Attacking the blend with --original-share 0\n" not in said
