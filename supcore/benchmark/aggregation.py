@@ -54,7 +54,7 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         "worst_as_newcomer": _errors(as_newcomer).mean,
         "worst_as_newcomer_ci": _interval(_errors(as_newcomer)),
         "convergence": _convergence(contests),
-        "found": _largest(contests, OWN),
+        "found": found_error(contests),
         "found_blind": _errors({fold_attacks: fold_attacks.favorite for fold_attacks in contests}).mean,
         "clean": None,
         "clean_bad1": None,
@@ -74,6 +74,11 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         row["clean"] = clean.mean
         row["clean_bad1"] = fmean(clean.bad1)
     return row
+
+
+def found_error(contests: Sequence[FoldAttacks]) -> float:
+    """Return D1 in percent under each fold's strongest perturbation that was generated in this run."""
+    return _errors(winners(contests, lambda entry: entry.source in OWN)).mean
 
 
 def _convergence(contests: Sequence[FoldAttacks]) -> Convergence | None:

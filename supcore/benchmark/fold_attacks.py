@@ -65,25 +65,22 @@ class Effort(NamedTuple):
         gradients: the factor for the short gradient attacks; 0 without gradients.
         finalists: the factor for the number of finalists.
         further_steps: the limit on the steps of the continued attack.
-        is_trial: whether the effort is below 1, in which case a low error does not lead to a more thorough search.
     """
 
     stripes: float
     gradients: float
     finalists: float
     further_steps: int
-    is_trial: bool
 
     @classmethod
     def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> "Effort":
         """Derive the factors from the user's ``effort``. Small images are less informative, so they get more passes."""
         steps = further_steps(effort)
-        is_trial = effort < 1
         if math.prod(image_size_of(folds[0].tested)) <= LARGE:
             effort *= 3
         if not has_gradient:
-            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort), 0, is_trial)
-        return cls(effort, 2 * effort / len(folds), math.sqrt(effort), steps, is_trial)
+            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort), 0)
+        return cls(effort, 2 * effort / len(folds), math.sqrt(effort), steps)
 
 
 def takes_whole_pool(network: StereoNetwork, effort: float) -> bool:
@@ -120,7 +117,6 @@ class FoldAttacks:
         errors: the errors under each perturbation that was evaluated on all test pairs, in the order of evaluation.
         favorite: the perturbation generated in this run that is strongest on the training pairs.
         convergence: why the attacks have ended; None if the error is low and no gradient could continue them.
-        took_whole_pool: whether the whole pool was evaluated instead of being screened.
     """
 
     favorite: PoolEntry
@@ -133,7 +129,6 @@ class FoldAttacks:
         self.controls: dict[str, Errors] = {}
         self.errors: dict[PoolEntry, Errors] = {}
         self.convergence: Convergence | None = None
-        self.took_whole_pool = False
         self._continued: list[PoolEntry] = []  # the result of the continued attack, if it is stronger than its start
         self._further: list[PoolEntry] = []  # the perturbations from the additional initializations
         self._in_scene: list[PoolEntry] = []  # the stripes that follow the scene, and their refinement
@@ -206,10 +201,14 @@ class FoldAttacks:
         self._in_scene += self._broad
         self._measure("broad stripes that follow the scene", self._broad)
 
-    def converge(self) -> None:
-        """Continue the strongest perturbation of :meth:`attack` until the error is decided or has stopped growing."""
+    def converge(self, is_decided: bool) -> None:
+        """Continue the strongest perturbation of :meth:`attack` until the error is decided or has stopped growing.
+
+        Args:
+            is_decided: whether the error over all folds is already so high that no fold needs a longer attack.
+        """
         strongest = self._winner(self.errors)
-        if self.errors[strongest].mean > DECIDED_ERROR:
+        if is_decided or self.errors[strongest].mean > DECIDED_ERROR:
             self.convergence = "decided"
             return
         if not self._effort.gradients:
@@ -239,15 +238,12 @@ class FoldAttacks:
         Args:
             shipped: the pool of perturbations bundled with the library.
             required: the perturbations that are never screened out: the user's, and the proofs for these weights.
-            whole: whether to evaluate all other pool entries even if the error is already decided.
+            whole: whether to evaluate all other pool entries, instead of only those that pass a screening.
         """
         shipped = [entry.at(EPSILON) for entry in shipped]
         self._measure("the fixed SUPs", [entry for entry in shipped if entry.source != POOL])
         self._measure("the proofs and given files", [*required, *(entry.at(EPSILON) for entry in required)])
-        self.took_whole_pool = whole or self._needs_thorough_search()
-        if self.took_whole_pool:
-            if not whole:
-                self._run.progress.added[f"pool, fold {self.fold.number}"] = PassCost(self._whole_pool_work(shipped))
+        if whole:
             self._measure_stronger("the whole pool", self._untried(shipped))
             return
         factor = self._effort.finalists
@@ -257,13 +253,13 @@ class FoldAttacks:
         ]
         self._measure("the pool", self._strongest("race of the pool", self._tested, self._untried(shipped), rounds))
 
-    def try_smaller_epsilons(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry]) -> None:
+    def try_smaller_epsilons(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry], thorough: bool) -> None:
         """Scale the strongest perturbations, the best of a screening and the required ones down, and evaluate them."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
         raced = self._raced()
         winners = [self._winner(raced), self._winner([*raced, *self._further])]
         overall_winner = self._winner(list(self.errors))
-        factor = self._effort.finalists * (THOROUGH if self._needs_thorough_search() else 1)
+        factor = self._effort.finalists * (THOROUGH if thorough else 1)
         field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
         between = {entry.at(fmean(smaller)): entry for entry in field}
         first_round = [(scale_by_effort(1, factor), scale_by_effort(SMALLER_SEMIFINALISTS, factor))]
@@ -277,12 +273,6 @@ class FoldAttacks:
             self._measure(f"epsilon {epsilon}", [*rescaled, *finalists])
             with self._own_random_numbers(f"scene stripes at {epsilon}"):
                 self._measure(f"stripes that follow the scene at epsilon {epsilon}", [overall_winner.at(epsilon)])
-
-    def _needs_thorough_search(self) -> bool:
-        """Return whether the error is so low that a perturbation missed by a screening could change a conclusion."""
-        # Proofs for these weights are disregarded, so that a stored network is searched like a new one.
-        error = max(errors.mean for entry, errors in self.errors.items() if self.counts_for_newcomer(entry))
-        return error <= DECIDED_ERROR and not self._effort.is_trial
 
     def _follows_scene(self, entry: PoolEntry) -> bool:
         """Return whether a perturbation consists of this run's stripes that follow the scene, or refines them."""
@@ -339,13 +329,8 @@ class FoldAttacks:
             second_stage.gradients,
         )
 
-    def further_work(self, shipped: Sequence[PoolEntry], whole: bool) -> PassCost:
-        """Estimate the most passes that a low error adds to :meth:`work`."""
-        adds_pool = not whole and not self._effort.is_trial
-        return PassCost(self._whole_pool_work(shipped) if adds_pool else 0, self._effort.further_steps)
-
-    def _whole_pool_work(self, shipped: Sequence[PoolEntry]) -> int:
-        """Return the predictions for the whole pool. Against a low error, hardly any entry is eliminated early."""
+    def whole_pool_work(self, shipped: Sequence[PoolEntry]) -> int:
+        """Return the predictions for the whole pool if the error is low, when hardly any entry is eliminated early."""
         return len(self._untried([entry.at(EPSILON) for entry in shipped])) * len(self.fold.tested)
 
     def _raced(self) -> list[PoolEntry]:

@@ -6,9 +6,18 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
+from supcore.attack.options import DECIDED_ERROR
 from supcore.attack.search_utils import compare_with_search, evenly_spaced
 from supcore.attack.sup.seen_pairs import tuning_hashes
-from supcore.benchmark.aggregation import OWN, constant_error, outcome, transferred_errors, winners, winners_by_epsilon
+from supcore.benchmark.aggregation import (
+    OWN,
+    constant_error,
+    found_error,
+    outcome,
+    transferred_errors,
+    winners,
+    winners_by_epsilon,
+)
 from supcore.benchmark.checks import warnings_of
 from supcore.benchmark.fold_attacks import Effort, FoldAttacks, takes_whole_pool
 from supcore.benchmark.folds import folds_of
@@ -23,6 +32,7 @@ from supcore.evaluation.shifted_view_check import following
 from supcore.networks import StereoNetwork
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
+LEAST_EFFORT = 1  # below this effort, a run is a quick trial, in which a low error does not lead to the whole pool
 MOVED_PAIRS = 6  # the number of pairs for the check that shifts the right view
 
 
@@ -52,6 +62,7 @@ class UniversalAttacks:
         self._network = network
         self._tested = pairs.tested
         self._batches = run.batches
+        self._progress = run.progress
         self._indices_of_folds = pairs.folds
         self._has_gradient = has_gradient
         self._effort = effort
@@ -62,6 +73,7 @@ class UniversalAttacks:
         self._required = [*own, *shipped_proofs(weights_hash), *given]
         self._folds = folds_of(pairs)
         effort_of_fold = Effort.of(effort, self._folds, has_gradient)
+        self._further_steps = len(self._folds) * effort_of_fold.further_steps
         self._contests = [FoldAttacks(network, fold, effort_of_fold, run, origin) for fold in self._folds]
         for entry in given:
             if all(entry.count_seen(fold.tested_hashes) for fold in self._folds):
@@ -78,30 +90,43 @@ class UniversalAttacks:
         parts = [fold_attacks.work(self._shipped, self._required, self._whole_pool) for fold_attacks in self._contests]
         parts.append(per_image_work(self._tested, self._has_gradient, is_random))
         parts.append(PassCost(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
-        return _total(parts)
+        return PassCost(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
 
     def further_work(self) -> PassCost | None:
         """Estimate the most passes that a low error adds to :meth:`work`; None in a trial."""
-        if self._effort < 1:
+        if self._effort < LEAST_EFFORT:
             return None
-        return _total([fold_attacks.further_work(self._shipped, self._whole_pool) for fold_attacks in self._contests])
+        return PassCost(self._further_predictions(), self._further_steps)
+
+    def _further_predictions(self) -> int:
+        """Return the predictions that a low error adds, because the pool is then evaluated instead of screened."""
+        if self._whole_pool:
+            return 0
+        return sum(fold_attacks.whole_pool_work(self._shipped) for fold_attacks in self._contests)
 
     def universal(self, numbers: dict[str, float]) -> BenchmarkResult:
         """Run the attacks and return their result entries. The values for the warnings are added to ``numbers``."""
         network = self._network
         for fold_attacks in self._contests:
             fold_attacks.attack()
+        is_decided = found_error(self._contests) > DECIDED_ERROR
         for fold_attacks in self._contests:
-            fold_attacks.converge()
+            fold_attacks.converge(is_decided)
+
+        # While the error is low, a perturbation that a screening misses could change a conclusion.
+        is_thorough = found_error(self._contests) <= DECIDED_ERROR and self._effort >= LEAST_EFFORT
+        if is_thorough:
+            self._progress.added["the whole pool"] = PassCost(self._further_predictions())
+        whole_pool = self._whole_pool or is_thorough
         for fold_attacks in self._contests:
-            fold_attacks.try_pool(self._shipped, self._required, self._whole_pool)
+            fold_attacks.try_pool(self._shipped, self._required, whole_pool)
         for fold_attacks in self._contests:
-            fold_attacks.try_smaller_epsilons(self._shipped, self._required)
+            fold_attacks.try_smaller_epsilons(self._shipped, self._required, is_thorough)
 
         row = outcome(self._contests, made_on=network.architecture)
         row["constant"] = constant_error(self._tested)
         row["effort"] = float(self._effort)
-        row["pool"] = "measured" if all(fold_attacks.took_whole_pool for fold_attacks in self._contests) else "raced"
+        row["pool"] = "measured" if whole_pool else "raced"
         if not self._has_gradient and not network.target_only:
             row["white_box"] = row["clean"] or 0.0  # with a zero gradient, the SUP would stay zero
         for fold_attacks, entry in winners(self._contests).items():
@@ -167,7 +192,3 @@ class UniversalAttacks:
     def warnings(self, numbers: Mapping[str, float]) -> list[str]:
         """Return the warnings for failed checks, see :func:`~supcore.benchmark.checks.warnings_of`."""
         return warnings_of(numbers)
-
-
-def _total(parts: Sequence[PassCost]) -> PassCost:
-    return PassCost(sum(part.predictions for part in parts), sum(part.gradients for part in parts))

@@ -8,7 +8,7 @@ import torch
 
 from supcore import StereoPerturbation
 from supcore.attack.sup.seen_pairs import pixel_hash
-from supcore.benchmark import attacks, benchmark, continued_attack, fold_attacks, pool, stored_proofs
+from supcore.benchmark import attacks, benchmark, continued_attack, fold_attacks, pool, stored_proofs, universal
 from supcore.benchmark import pairs as benchmark_pairs
 from supcore.benchmark.runner import weights_hash
 from supcore.data.dataset import StereoPair
@@ -81,6 +81,13 @@ def test_a_high_error_is_not_continued_and_reads_no_further_pairs(monkeypatch):
     assert not numbers >= set(range(6))
 
 
+def test_a_low_error_in_one_fold_is_not_continued_if_the_error_over_both_is_high(monkeypatch):
+    wrong = [replace(pair, disparity=pair.disparity + 20) for pair in PAIRS[1:3]]
+    pairs = benchmark_pairs.BenchmarkPairs("three", (), [PAIRS[0], *wrong], "three", ([0], [1, 2]))
+    row = attacked(monkeypatch, 64, pairs=pairs)
+    assert (row["convergence"], [proof["d1"] > 50 for proof in row["proofs"]]) == ("decided", [False, True])
+
+
 @pytest.mark.promise
 def test_the_continued_attack_resumes_to_the_same_bytes_unless_a_further_pair_differs(monkeypatch, tmp_path):
     class Interrupted(Defended):
@@ -111,8 +118,7 @@ def test_the_continued_attack_resumes_to_the_same_bytes_unless_a_further_pair_di
 def test_a_low_error_gets_the_whole_pool_except_in_a_trial(monkeypatch):
     monkeypatch.setattr(fold_attacks, "SMALL_NETWORK", 0)
     assert attacked(monkeypatch, 0)["pool"] == "raced"
-    of = fold_attacks.Effort.of
-    monkeypatch.setattr(fold_attacks.Effort, "of", lambda *arguments: of(*arguments)._replace(is_trial=False))
+    monkeypatch.setattr(universal, "LEAST_EFFORT", 0)
     assert attacked(monkeypatch, 0)["pool"] == "measured"
 
 
