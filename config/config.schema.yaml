@@ -18,13 +18,13 @@ properties:
   benchmark:
     description: >-
       Name and version of the benchmark for which a leaderboard is written. Only leaderboards with the same value can be
-      merged. With `supcore benchmark 3`, the networks are tested with the protocol of `supcore benchmark`. With the
+      merged. With `supcore benchmark 4`, the networks are tested with the protocol of `supcore benchmark`. With the
       name of an earlier protocol, finished results are reused, but no network is tested. With any other value, or
       without this key, the leaderboard is derived from the transfer table.
     type: string
   benchmark_effort:
     description: >-
-      With `benchmark: supcore benchmark 3`, the factor that scales the budget of the benchmark's attacks, like
+      With `benchmark: supcore benchmark 4`, the factor that scales the budget of the benchmark's attacks, like
       `supcore benchmark --effort`. The default is 1.
     $ref: "#/$defs/positive"
     maximum: 1000
