@@ -24,7 +24,7 @@ dependencies:
       - gdown>=7.0.1
       - requests>=2.32
       - pypi-simple>=1.6
-      - huggingface-hub>=1.0
+      - huggingface-hub>=0.34
       - py7zr>=1.1.3
       - ninja>=1.11
       - setuptools>=77

@@ -16,5 +16,5 @@ dependencies:
       # Released files are fetched before the first job.
       - gdown>=7.0.1
       - pypi-simple>=1.6
-      - huggingface-hub>=1.0
+      - huggingface-hub>=0.34
       - py7zr>=1.1.3
