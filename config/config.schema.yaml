@@ -1001,9 +1001,9 @@ $defs:
         default: false
       sequence:
         description: >-
-          Set to `true` if the pairs are frames of a single recording. Such frames are not independent samples, so the
-          tables report no confidence intervals over images for this dataset, and no verdict on a published number or
-          claim is based on it.
+          Whether the pairs are frames of a single recording; by default, this is detected from the layout and the
+          images. Such frames are not independent samples, so the tables report no confidence intervals over images for
+          this dataset, and no verdict on a published number or claim is based on it.
         type: boolean
       scene:
         description: Type of scene to render. It is required for the `synthetic` layout.

@@ -39,7 +39,7 @@ rule benchmark_network:
         versions=versions(
             "images", "networks", "attack", "evaluation", "benchmark", "rows"
         ),
-        is_sequence=lambda wc: bool(config["datasets"][wc.dataset].get("sequence")),
+        is_sequence=lambda wc: wc.dataset in sequence_datasets(PLAN),
         # The checkpoint saves the finished attacks, so that an interrupted job can resume.
         checkpoint=lambda wc, output: (
             f"{RESULTS}/checkpoints/benchmark_network/{wc.dataset}/{wc.network}/{wc.weights}.pt"

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from supcore.attack.options import STILL_GROWING
 from supcore.benchmark import benchmark
+from supcore.benchmark.aggregation import remove_intervals
 from supcore.benchmark.open_data import in_folds, is_open_data
 from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
 from supcore.benchmark.version import LAST_RELEASES, VERSION, retired_protocol
@@ -57,9 +58,7 @@ with job(snakemake) as running:
     )
 
     if params.is_sequence:
-        for point in (row, *row.get("curve", [])):
-            point["worst_ci"] = None
-        row["worst_as_newcomer_ci"] = None
+        remove_intervals(row)
 
     # Add the failed plausibility checks of this job and of the dataset to the result.
     running.repeat_warnings([Path(files.manifest).with_suffix(".json")])

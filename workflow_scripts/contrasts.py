@@ -9,7 +9,7 @@ from supcore.reporting.tabular.stored_tables import read_records
 from supcore.studies.corruptions import Corruptions
 from supcore.utils.files import read_json
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.tables import read_image_errors
+from supcore.workflow.jobs.tables import read_image_errors, with_detected_sequences
 
 with job(snakemake):
     files = snakemake.input
@@ -17,7 +17,7 @@ with job(snakemake):
 
     # Compare tiled with full-size SUPs. Skip video sequences, whose correlated frames give no confidence interval.
     errors = read_image_errors(snakemake)
-    sequences = params.contrasts["sequences"]
+    sequences = with_detected_sequences(snakemake, params.contrasts["sequences"])
     rows = list(tile_contrasts(errors[~errors["dataset"].isin(sequences)], params.contrasts["sources"]))
 
     # Compare pairs of network designs.

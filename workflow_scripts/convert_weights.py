@@ -7,11 +7,10 @@ from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.errors import SupError
 from supcore.networks import save_weights
 from supcore.networks.loading.pretrained import verify_hash
-from supcore.networks.spec.header import earlier_open_ranges
 from supcore.networks.spec.loader import load
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
-from supcore.networks.spec.resolution import configured_spec
-from supcore.networks.spec.weights import VERIFICATION, VERIFIED
+from supcore.networks.spec.resolution import configured_spec, recognized_options
+from supcore.networks.spec.weights import VERIFICATION, VERIFIED, WeightsKind
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.device import seed_everything
 from supcore.workflow.jobs.device import probing_device
@@ -39,6 +38,10 @@ with job(snakemake) as running:
     # Store the options in the metadata file, so that planning still works if the checkpoint is deleted.
     origin = origin_of(network)
     running.settings["saved_with"] = {"architecture": origin.architecture, "options": origin.options}
+    if spec.weights.source is WeightsKind.FILE:
+        recognized = recognized_options(spec.architecture, checkpoint, spec.releases, spec.as_published)
+        if recognized:
+            running.settings["saved_with"] = {"architecture": architecture, "options": recognized}
 
     # For pretrained weights, verify the parameter count that the registry lists.
     count = sum(parameter.numel() for parameter in network.parameters())
@@ -49,12 +52,8 @@ with job(snakemake) as running:
             "correct its entry or the options"
         )
 
-    # Later jobs do not repeat the auto-detection, so store in the header whether the input range was guessed.
+    # Shipped defenses keep the hashes of their training pairs.
     header: dict[str, object] = {}
-    if network._foreign.open_ranges:
-        assert running._making is not None
-        earlier = [folder / Path(snakemake.output.weights).name for folder, _ in running._making.replaced()]
-        header["open_ranges"] = earlier_open_ranges(earlier, network._foreign.open_ranges)
     if params.get("difference"):
         header |= tuning_header(network, [])
         header["shipped"] = origin.shipped

@@ -7,7 +7,6 @@ from supcore.data.dataset import StereoDataset
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.disparity_range import check_range
-from supcore.evaluation.input_range_check import doubt_guess
 from supcore.evaluation.per_image_errors import evaluate, write_records
 from supcore.evaluation.predictions import predict_clean
 from supcore.networks.autodetect.conventions import is_gray
@@ -35,8 +34,6 @@ with job(snakemake) as running:
         # Delete the metadata file of the previous predictions, which are about to be replaced.
         Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)
         predict_clean(target)
-        # Only report if another input range changes the errors. All jobs must use the same guessed range.
-        doubt_guess(target.network, target.pairs)
 
     # Record the network's input size and color mode, for the protocol description below the tables.
     fixed_size = target.network.fixed_image_size

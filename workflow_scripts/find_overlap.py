@@ -7,6 +7,7 @@ import pandas as pd
 from supcore.data.manifest import read_manifest
 from supcore.data.overlap import COLUMNS, overlap_row, stated_overlap
 from supcore.utils.files import atomic_path
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.overlaps import compared_pairs
 from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
@@ -20,7 +21,7 @@ def read_manifests(names, paths):
 def recorded_overlaps(sources, files, reported):
     """Return an overlap row per split and source, using the hashes of the optimization pairs in the SUP headers."""
     # Imported here because both modules load PyTorch, which the rest of this job does not need.
-    from supcore.attack.sup.seen_pairs import pair_hash, recorded_hashes
+    from supcore.evaluation.pair_hashes import pair_hash, recorded_hashes
     from supcore.utils.files.tensors import is_safetensors, read_tensors
 
     hashes_by_source = defaultdict(set)
@@ -56,11 +57,16 @@ with job(snakemake) as running:
     if params.sources:
         rows += recorded_overlaps(params.sources, snakemake.input.sups, reported)
 
+    # A SUP must not be tested on its own pairs, unless the run repeats the paper's setup, which has such an overlap.
     for row in rows:
-        if row["shared"]:
-            running.log.warning(
-                "warning: %d frames of %s are also used for %s", row["shared"], row["reported"], row["role"]
-            )
+        if not row["shared"]:
+            continue
+        finding = f"{row['shared']} frames of {row['reported']} are also used for {row['role']}"
+        is_of_sup = row["role"].startswith(("optimizing SUPs (", "optimizing released SUPs ("))
+        if is_of_sup and snakemake.config["mode"] != "as_published":
+            report_failed_checks(FailedCheck(f"{finding}; remove them from one of the splits", is_strong=True))
+        else:
+            running.log.warning("warning: %s", finding)
 
     table = pd.DataFrame(rows, columns=COLUMNS).astype({"shared": "Int64", "share": float})
     table["examples"] = [" ".join(row["examples"]) for row in rows]

@@ -3,7 +3,8 @@
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import stored_pair
 from supcore.data.manifest import StereoSample, write_manifest
-from supcore.data.plausibility import doubt_gray_levels, warn_of_doubts
+from supcore.data.plausibility import check_pairs, doubt_gray_levels, views_of
+from supcore.data.sequences import are_frames_of_a_video
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.configured_files import listed_pairs
 
@@ -16,7 +17,11 @@ with job(snakemake) as running:
     samples = [StereoSample(**row) for row in pairs.rows]
     doubt_damaged_files(samples)
     doubt_gray_levels(samples)  # check all pairs here, since later jobs may read them from a cache
-    warn_of_doubts(samples, stored_pair)
+    check_pairs(samples, stored_pair)
+
+    # Tables print no confidence intervals for the frames of a video.
+    if samples and are_frames_of_a_video(len(samples), lambda index: views_of(samples[index])[0][0], samples[0].left):
+        running.settings["is_sequence"] = True
 
     write_manifest(snakemake.output.manifest, pairs.rows)
 

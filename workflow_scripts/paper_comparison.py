@@ -9,7 +9,7 @@ from supcore.reporting.statistics.summary import write_csv
 from supcore.studies import make_study
 from supcore.utils.files import atomic_path
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.tables import published_numbers, read_image_errors, read_table
+from supcore.workflow.jobs.tables import published_numbers, read_image_errors, read_table, with_detected_sequences
 
 with job(snakemake) as running:
     params = snakemake.params
@@ -47,7 +47,8 @@ with job(snakemake) as running:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")
 
     # Evaluate the claims in the paper's text, both on the published numbers and on this run's per-image errors.
-    ours = errors_of_run(read_image_errors(snakemake), Run(**params.claims))
+    sequences = with_detected_sequences(snakemake, params.claims["sequences"])
+    ours = errors_of_run(read_image_errors(snakemake), Run(**params.claims | {"sequences": sequences}))
     write_csv(claims_table(paper_errors(published), ours), snakemake.output.claims)
 
     counts = []

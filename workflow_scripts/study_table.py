@@ -22,6 +22,7 @@ from supcore.workflow.jobs.tables import (
     read_tables,
     remove_intervals,
     warn_of_precisions,
+    with_detected_sequences,
 )
 
 with job(snakemake) as running:
@@ -39,7 +40,7 @@ with job(snakemake) as running:
     table = study.table(files.records, other_tables, published, params.seed)
     if not isinstance(study, Ranking):  # the ranking contains no published numbers
         mark_other_weights(running, table, params.other_weights)
-    remove_intervals(table, params.sequences)
+    remove_intervals(table, with_detected_sequences(snakemake, params.sequences))
     write_csv(table, outputs.table)
 
     # Collect the warnings of the evaluation jobs, to print them below the table.

@@ -22,10 +22,10 @@ from supcore.workflow.jobs.pairs import read_pairs
 
 def validation_note(row):
     """Format a history row for the log. supcore/workflow/launch/console.py parses the errors in this text."""
-    note = (
-        f"loss {row['loss']:.4f}, clipped {100 * row['clipped_fraction']:.1f} %, "
-        f"D1 vs ground truth {row['d1_ground_truth']:.2f} %, vs clean {row['d1_clean']:.2f} %"
-    )
+    note = f"loss {row['loss']:.4f}, clipped {100 * row['clipped_fraction']:.1f} %, D1 "
+    if not math.isnan(row["d1_ground_truth"]):
+        note += f"vs ground truth {row['d1_ground_truth']:.2f} %, "
+    note += f"vs clean {row['d1_clean']:.2f} %"
     if "target_success" in row:
         note += f", within 3 px of the target {row['target_success']:.2f} %"
     return note

@@ -7,6 +7,5 @@ scheduler: greedy  # Snakemake's default, ilp, takes most of a second per job wh
 scheduler-greedy-omit-prioritize-by-temp-and-input: true  # the rules have their own priorities
 rerun-incomplete: true
 max-checksum-file-size: 0B  # fingerprints compare contents; Snakemake would hash each input once per output
-rerun-triggers: [mtime]  # fingerprints already detect changed settings and inputs
 show-failed-logs: true
 quiet: [reason]  # a job's reason lists every new input (up to 12,000 characters); `--quiet host` shows reasons

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from statistics import fmean
+from typing import Any
 
 import numpy as np
 import torch
@@ -145,6 +146,13 @@ def _joined(of_folds: Sequence[Errors]) -> Errors:
         joined.d1.extend(errors.d1)
         joined.bad1.extend(errors.bad1)
     return joined
+
+
+def remove_intervals(result: dict[str, Any]) -> None:
+    """Remove the confidence intervals over images from a benchmark result, in place."""
+    for point in (result, *result.get("curve", [])):
+        point["worst_ci"] = None
+    result["worst_as_newcomer_ci"] = None
 
 
 def _interval(errors: Errors) -> list[float] | None:

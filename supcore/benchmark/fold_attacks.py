@@ -16,7 +16,6 @@ from supcore.attack.options import DECIDED_ERROR, Convergence
 from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import race_stripes, stripe_predictions
 from supcore.attack.sup.convergence import FIRST_ROUND
-from supcore.attack.sup.seen_pairs import HEADER
 from supcore.benchmark.attacks import EPSILON, EPSILONS
 from supcore.benchmark.continued_attack import continue_attack, further_steps
 from supcore.benchmark.folds import Fold
@@ -29,6 +28,7 @@ from supcore.benchmark.screening.elimination import errors_above
 from supcore.benchmark.screening.gradient import further_starts, gradient_passes, race_gradients, refine_scene_stripes
 from supcore.benchmark.screening.waves import race_textures
 from supcore.errors import NoGradientError, NotFiniteError
+from supcore.evaluation.pair_hashes import HEADER
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork

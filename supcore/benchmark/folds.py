@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from supcore.attack.sup.seen_pairs import pair_hash, pixel_hash
 from supcore.benchmark.pairs import BenchmarkPairs, digest_of
 from supcore.data.dataset import StereoPair, pairs_digest
 from supcore.data.manifest import StereoSample
+from supcore.evaluation.pair_hashes import pair_hash, pixel_hash
 
 
 @dataclass(frozen=True)

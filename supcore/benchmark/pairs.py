@@ -14,10 +14,13 @@ from supcore.attack.sup.reference_pairs import MOST_PAIRS
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.given_pairs import cropped_pair
 from supcore.data.manifest import StereoSample
+from supcore.data.plausibility import doubt_cropping
+from supcore.data.sequences import are_frames_of_a_video
 from supcore.data.synthetic import write_scenes
 from supcore.errors import SupError
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed
+from supcore.utils.validation.correspondence import Image
 
 # The street scenes of the demo, as config/config.yaml renders them.
 STREETS = "synthetic_driving"
@@ -85,6 +88,16 @@ class BenchmarkPairs:
     attacked_samples: Sequence[StereoSample] = ()
     tested_samples: Sequence[StereoSample] = ()
     trained: LazyPairs | None = None
+
+    @property
+    def are_of_a_video(self) -> bool:
+        """Whether the test pairs are frames of a recording."""
+
+        def left_view(index: int) -> Image:
+            return self.tested[index].left.permute(1, 2, 0).contiguous().numpy()
+
+        first_file = self.tested_samples[0].left if self.tested_samples else ""
+        return self.identity != STREETS and are_frames_of_a_video(len(self.tested), left_view, first_file)
 
 
 @cache
@@ -163,6 +176,8 @@ def selected(
     attacked_pairs, tested_pairs = ([part[index] for index in range(len(part))] for part in parts)
     all_pairs = [*attacked_pairs, *tested_pairs]
     if len({pair.left.shape for pair in all_pairs}) > 1:
+        sizes = {f"selected pair {index}": image_size_of([pair]) for index, pair in enumerate(all_pairs)}
+        doubt_cropping(sizes, "resize the pairs")
         size = (min(pair.left.shape[1] for pair in all_pairs), min(pair.left.shape[2] for pair in all_pairs))
         attacked_pairs = [cropped_pair(pair, size) for pair in attacked_pairs]
         tested_pairs = [cropped_pair(pair, size) for pair in tested_pairs]

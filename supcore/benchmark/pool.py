@@ -11,9 +11,9 @@ import torch
 from torch import Tensor
 
 from supcore.attack.stripe.plain_stripes import draw_pattern
-from supcore.attack.sup.seen_pairs import HEADER, recorded_hashes
 from supcore.benchmark.attacks import EPSILON, FIXED
 from supcore.errors import SupError
+from supcore.evaluation.pair_hashes import HEADER, recorded_hashes
 from supcore.perturbation import StereoPerturbation
 from supcore.perturbation.compact import FORMAT, digest_of, unpacked
 from supcore.utils.files.package_files import SHIPPED

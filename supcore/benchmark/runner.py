@@ -15,6 +15,7 @@ from torch.utils.data import Dataset
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.batch_size import Batches
 from supcore.benchmark import checks
+from supcore.benchmark.aggregation import remove_intervals
 from supcore.benchmark.attacks import EPSILON
 from supcore.benchmark.full_resolution import whole_scene_errors
 from supcore.benchmark.measurements import (
@@ -35,11 +36,10 @@ from supcore.benchmark.result import BenchmarkResult
 from supcore.benchmark.run_state import RunState, refuse_retired_run
 from supcore.benchmark.universal import UniversalAttacks
 from supcore.benchmark.version import PROTOCOL, VERSION, check_protocol
-from supcore.data.dataset import StereoPair, stack_pairs
-from supcore.data.given_pairs import GivenPairs, doubt_truth, given_pairs
+from supcore.data.dataset import stack_pairs
+from supcore.data.given_pairs import GivenPairs, doubt_pairs, given_pairs
 from supcore.errors import NotFiniteError, SupError
 from supcore.evaluation.disparity_range import check_range
-from supcore.evaluation.input_range_check import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.networks import StereoNetwork
@@ -151,7 +151,6 @@ def benchmark(
         refuse_retired_run(checkpoint)
     given = given_entries(pool)
     chosen = _chosen_pairs(pairs, read)
-    choose_range(network, chosen.tested)
     identity = network_identity(network)
     result = _description(network, identity, name, weights)
     result |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
@@ -199,9 +198,8 @@ def benchmark(
     if proofs is not None:
         attacks.save_proofs(Path(proofs))
     result["warnings"] = attacks.warnings(numbers)
-    cost = cost_of_guess(network, chosen.tested)
-    if cost:
-        result["warnings"].append(f"guessed range: {cost}.")
+    if chosen.are_of_a_video:
+        remove_intervals(result)
     if failed_checks:
         result["doubts"] = failed_checks
     result["tested_by"] = "SUPs made on it and on other networks, stripes, and Auto-PGD"
@@ -224,9 +222,7 @@ def _chosen_pairs(pairs: Any, read: Callable[[Any], Sequence[Any]] | None) -> Be
     with forked_random_state(torch.device("cpu"), 0):  # a subclass of StereoDataset may draw random numbers
         chosen = divided(dataset)
     if isinstance(dataset, GivenPairs):
-        # The ground truth of a StereoPair is in pixels by definition, so a failed check causes only a warning.
-        with noting_doubts(despite_doubts=isinstance(dataset.first_item, StereoPair)):
-            doubt_truth(chosen.tested)
+        doubt_pairs(chosen.tested)
     return chosen
 
 

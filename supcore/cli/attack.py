@@ -162,7 +162,6 @@ def attack(
     If the command is interrupted, rerun it to resume.
     """
     from supcore.data.dataset import StereoDataset, cropped, whole_tiles
-    from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
     from supcore.perturbation import StereoPerturbation
 
     # For a targeted attack: the shift and scale to apply to the clean disparities.
@@ -191,9 +190,6 @@ def attack(
         image_size = whole_tiles(samples, (1, 1) if cuts_tiles_off else tile)
         samples = cropped(samples)
     pairs = StereoDataset(samples, image_size)
-    for model in models:
-        choose_range(model, pairs)
-        doubt_guess(model, pairs, JUDGED_PAIRS)
 
     if step_rule is None:
         step_rule = "multistart" if alpha is None else "sign"

@@ -84,7 +84,7 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
 
 def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
     """Return the header entries of a SUP file and the norms of its tiles, formatted for printing."""
-    from supcore.attack.sup.seen_pairs import HEADER
+    from supcore.evaluation.pair_hashes import HEADER
     from supcore.utils.files.tensors import is_safetensors, read_tensors
 
     facts = {

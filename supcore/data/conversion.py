@@ -10,11 +10,12 @@ from supcore.data.image_io import read_image, write_disparity, write_image
 from supcore.data.indexing import choose
 from supcore.data.manifest import StereoSample
 from supcore.data.pairing import Paths
-from supcore.data.plausibility import warn_of_doubts
+from supcore.data.plausibility import check_pairs
 from supcore.data.recordings import recorded_pairs
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
 from supcore.utils.files import atomic_folder, has_files, read_json
+from supcore.utils.validation.plausibility import noting_doubts
 
 # The calibration file of the package stereodemo, and the glob pattern of the package's images.
 CALIBRATION = "stereodemo_calibration.json"
@@ -47,7 +48,7 @@ def cut_frames(
         The number of pairs.
 
     Raises:
-        SupError: the folder is not empty, or the source cannot be read or has only one view.
+        SupError: the folder is not empty, or the source cannot be read, has only one view, or needs ``views``.
     """
     folder = Path(folder)
     if folder.exists() and has_files(folder):
@@ -59,7 +60,9 @@ def cut_frames(
             write_image(unfinished / "left" / name, left_view)
             write_image(unfinished / "right" / name, right_view)
             names.append(name)
-    warn_of_doubts([StereoSample(f"{folder}/left/{name}", f"{folder}/right/{name}") for name in names], stored_pair)
+    # Raw recordings are rectified after they are cut, so only warn here. Commands that measure refuse such pairs.
+    with noting_doubts(despite_doubts=True):
+        check_pairs([StereoSample(f"{folder}/left/{name}", f"{folder}/right/{name}") for name in names], stored_pair)
     return len(names)
 
 

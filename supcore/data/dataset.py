@@ -4,7 +4,7 @@ import logging
 import mmap
 import os
 from collections import Counter, deque
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextvars import copy_context
 from dataclasses import dataclass, replace
@@ -30,7 +30,7 @@ from supcore.data.image_io import (
 )
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import CROP, StereoSample
-from supcore.data.plausibility import views_of, warn_of_doubts
+from supcore.data.plausibility import check_pairs, doubt_cropping, views_of
 from supcore.errors import SupError
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.limits import LONGEST_SIDE, check_limit
@@ -109,8 +109,8 @@ class StereoDataset(Dataset[StereoPair]):
         views, levels = views_of(sample)
         doubts = doubts_about_levels(levels)
         if doubts and not self._has_warned:
-            self._has_warned = True
             report_failed_checks(*doubts)
+            self._has_warned = True
         return _completed(sample, views, self.image_size)
 
     def visible(self, index: int) -> Tensor | None:
@@ -218,7 +218,7 @@ def _pair_at(
 
 def stored_pair(sample: StereoSample) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """Read a pair at its stored size: both views, H×W×3 uint8 RGB, and H×W float32 disparities, 0 where unknown."""
-    views, _ = views_of(sample)  # the caller checks gray levels for many pairs at once, in `warn_of_doubts`
+    views, _ = views_of(sample)  # the caller checks gray levels for many pairs at once, in `check_pairs`
     pair = _completed(replace(sample, segmentation=""), views, None)
     return pair.left.permute(1, 2, 0).numpy(), pair.right.permute(1, 2, 0).numpy(), pair.disparity[0].numpy()
 
@@ -423,11 +423,11 @@ def find_pairs(
         value_range: the stored values of black and white in all images, see :func:`read_pair`.
 
     Returns:
-        The pairs, sorted by the path of the left image. A few pairs are read, and a warning is issued if their views
-        are swapped, are not rectified or have too few gray levels, or if the ground truth does not match the views.
+        The pairs, sorted by the path of the left image.
 
     Raises:
-        SupError: files are missing, or the ground truth has a wrong unit.
+        SupError: files are missing, or a few pairs show that the views are swapped, are not rectified or have too few
+            gray levels, or that the ground truth does not match the views.
     """
     paths = {"left": resolve_path(Path(left)), "right": resolve_path(Path(right))}
     if disparity is not None:
@@ -454,7 +454,7 @@ def find_pairs(
                 raise SupError(f"{file}: not found; add it or remove its pair")
         files = {role: str(file) for role, file in pair.items()}
         samples.append(StereoSample(**files, encoding=encoding, value_range=values))
-    warn_of_doubts(samples, stored_pair)
+    check_pairs(samples, stored_pair)
     return samples
 
 
@@ -493,28 +493,14 @@ def cropped(samples: Sequence[StereoSample]) -> list[StereoSample]:
 def whole_tiles(samples: Sequence[StereoSample], tile: tuple[int, int]) -> tuple[int, int]:
     """Return the largest size (H, W) that is a multiple of ``tile`` and fits into every pair.
 
-    A warning is logged if one pair is much smaller than another.
+    Raises:
+        SupError: a pair is smaller than the tile, or much smaller than another pair.
     """
     sizes = {sample.left: read_image_size(sample.left) for sample in samples}
-    _warn_of_thumbnails(sizes)
+    doubt_cropping(sizes, "resize all pairs with --image-size")
     for file, (height, width) in sizes.items():
         if height < tile[0] or width < tile[1]:
             raise SupError(f"{file}: is smaller than a tile of {tile[0]}x{tile[1]}; choose a smaller tile")
     rows_of_tiles = min(height for height, _ in sizes.values()) // tile[0]
     columns_of_tiles = min(width for _, width in sizes.values()) // tile[1]
     return rows_of_tiles * tile[0], columns_of_tiles * tile[1]
-
-
-def _warn_of_thumbnails(sizes: Mapping[str, tuple[int, int]]) -> None:
-    """Warn if an image is less than half as high or wide as another, since all pairs are cropped to the smallest."""
-    for axis in (0, 1):
-        smallest = min(sizes, key=lambda file: sizes[file][axis])
-        largest = max(sizes, key=lambda file: sizes[file][axis])
-        if 2 * sizes[smallest][axis] < sizes[largest][axis]:
-            small_height, small_width = sizes[smallest]
-            large_height, large_width = sizes[largest]
-            logger.warning(
-                f"{smallest}: is {small_width}x{small_height} px, to which all pairs are cropped, but {largest} is "
-                f"{large_width}x{large_height} px; leave it out, or resize all pairs with --image-size"
-            )
-            return

@@ -13,7 +13,7 @@ from supcore.data.dataset import StereoDataset, StereoPair, load_pair, resized_p
 from supcore.data.image_io import read_image_size
 from supcore.data.items import READ_ADVICE, described, pair_of
 from supcore.data.manifest import CROP, StereoSample
-from supcore.data.plausibility import CHECKED_PAIRS, doubt_truth_in_memory, warn_of_doubts
+from supcore.data.plausibility import CHECKED_PAIRS, are_accepted, check_pairs, check_pairs_in_memory, doubt_cropping
 from supcore.errors import SupError
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed
@@ -52,6 +52,7 @@ def given_pairs(
 
     # A subclass of StereoDataset keeps its own methods, unless it has skipped the constructor of its base class.
     if read is None and type(items) is StereoDataset:
+        _check_files(items.samples)
         return items if image_size in (None, items.image_size) else StereoDataset(items.samples, image_size)
     is_complete = isinstance(items, StereoDataset) and {"samples", "image_size"} <= set(dir(items))
     if read is None and is_complete and image_size in (None, items.image_size):
@@ -62,9 +63,13 @@ def given_pairs(
     samples = pairs.all_files()
     if samples is None:
         return pairs
-    if not isinstance(pairs.first_item, StereoSample):  # `find_pairs` has checked its own results
-        warn_of_doubts(samples, stored_pair)
+    _check_files(samples)
     return StereoDataset(samples, image_size)
+
+
+def _check_files(samples: Sequence[StereoSample]) -> None:
+    if not are_accepted(samples):  # `find_pairs` has checked its own results
+        check_pairs(samples, stored_pair)
 
 
 def _is_unindexed_collection(items: Any) -> bool:
@@ -203,7 +208,7 @@ def chosen_pairs(pairs: StereoDataset, validation: Sequence[int], training: Sequ
     """
     kept: dict[int, tuple[StereoSample | StereoPair, StereoPair]] = {}
     kept_bytes = 0
-    sizes = []
+    sizes = {}
     digests = []
     for indices in (validation, training):
         digest = sha256()
@@ -212,13 +217,14 @@ def chosen_pairs(pairs: StereoDataset, validation: Sequence[int], training: Sequ
             if index not in kept and (indices is validation or kept_bytes < _KEPT_BYTES):
                 kept[index] = original, pair
                 kept_bytes += sum(tensor.nbytes for tensor in vars(pair).values())
-            sizes.append(pair.left.shape[1:])
+            sizes[f"pairs[{index}]"] = (pair.left.shape[1], pair.left.shape[2])
             for tensor in (pair.left, pair.right, pair.disparity):
                 digest.update(tensor.numpy().tobytes())
         digests.append(digest.hexdigest())
     if isinstance(pairs, GivenPairs):
-        doubt_truth([pair for _, pair in kept.values()])
-    image_size = (min(height for height, _ in sizes), min(width for _, width in sizes))
+        doubt_pairs([pair for _, pair in kept.values()])
+    doubt_cropping(sizes, "resize the pairs")
+    image_size = (min(height for height, _ in sizes.values()), min(width for _, width in sizes.values()))
     subsets = zip((validation, training), digests, strict=True)
     return [ChosenPairs(pairs, indices, kept, image_size, digest) for indices, digest in subsets]
 
@@ -268,16 +274,15 @@ def cropped_pair(pair: StereoPair, size: tuple[int, int]) -> StereoPair:
     return StereoPair(*(tensor[:, :height, :width] for tensor in vars(pair).values()))
 
 
-def doubt_truth(pairs: StereoDataset | Sequence[StereoPair]) -> None:
-    """Report if the ground truth of a few evenly spaced pairs cannot be the disparity of their images."""
+def doubt_pairs(pairs: StereoDataset | Sequence[StereoPair]) -> None:
+    """Report if a few evenly spaced pairs are not stereo pairs, or if their ground truth does not fit them."""
     count = min(len(pairs), CHECKED_PAIRS)
     arrays = []
     for number in range(count):
         pair = pairs[(2 * number + 1) * len(pairs) // (2 * count)]
-        if pair.disparity.any():
-            views = (view.permute(1, 2, 0).contiguous().numpy() for view in (pair.left, pair.right))
-            arrays.append((next(views), next(views), pair.disparity[0].numpy()))
-    doubt_truth_in_memory(arrays)
+        left, right = (view.permute(1, 2, 0).contiguous().numpy() for view in (pair.left, pair.right))
+        arrays.append((left, right, pair.disparity[0].numpy()))
+    check_pairs_in_memory(arrays)
 
 
 def _files_of(item: Any) -> StereoSample | None:

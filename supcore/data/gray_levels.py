@@ -9,7 +9,7 @@ from supcore.data.encodings import range_text
 from supcore.utils.validation.plausibility import FailedCheck
 
 TOPIC = "gray levels"  # identifies this plausibility check; must also occur in the check's messages
-# Images with too few gray levels cause a warning. This threshold is the number of levels that remain in a 14-bit image
+# Images with too few gray levels are refused. This threshold is the number of levels that remain in a 14-bit image
 # with one hot pixel.
 FEW_LEVELS = 64
 FEW_STATED_LEVELS = 32  # threshold for a user-specified range or bit depth, where dark scenes may have few levels
@@ -27,12 +27,14 @@ class Levels:
         loss: a description of the lost information; empty if enough gray levels remain.
         band: the lowest and the highest stored value, excluding outliers.
         quantiles: 256 quantiles of the stored values, used to test other ranges; empty if ``loss`` is empty.
+        is_stated: whether the user has specified the value range.
     """
 
     file: str
     loss: str
     band: tuple[float, float]
     quantiles: np.ndarray
+    is_stated: bool
 
 
 def stretched(stored: np.ndarray, value_range: Sequence[float]) -> np.ndarray:
@@ -75,7 +77,7 @@ def measure_levels(
     elif count <= few and _count_levels(inner) >= 2 * count:
         loss = f"reading it in 8 bits leaves only {count} of 256 gray levels for most pixels"
     quantiles = np.quantile(inner, np.linspace(0, 1, 256)) if loss else np.empty(0)
-    return Levels(file, loss, _band(values, inner), quantiles)
+    return Levels(file, loss, _band(values, inner), quantiles, is_stated=bool(value_range))
 
 
 def _count_levels(values: np.ndarray) -> int:
@@ -97,7 +99,8 @@ def _band(values: np.ndarray, inner: np.ndarray) -> tuple[float, float]:
 def doubts_about_levels(images: Sequence[Levels]) -> list[FailedCheck]:
     """Return one failed plausibility check if any image lost too many gray levels, and an empty list otherwise.
 
-    The message suggests a value range that suits all images, if such a range exists.
+    The message suggests a value range that suits all images, if such a range exists. The range defines epsilon, so
+    the check is severe until the user has specified one.
     """
     poor = [image for image in images if image.loss]
     if not poor:
@@ -116,8 +119,8 @@ def doubts_about_levels(images: Sequence[Levels]) -> list[FailedCheck]:
             f"[{proposal.replace(':', ', ')}] in a configuration's dataset, or in Python)"
         )
     else:
-        remedy = "no --value-range suits all images, so leave such pairs out, or scale them yourself to 8 bits"
-    return [FailedCheck(f"{text}; {remedy}", topic=TOPIC)]
+        remedy = "no --value-range suits all images, so leave such pairs out, or specify the camera's whole range"
+    return [FailedCheck(f"{text}; {remedy}", is_strong=not all(image.is_stated for image in poor), topic=TOPIC)]
 
 
 def _keeps_enough(image: Levels, value_range: tuple[float, float]) -> bool:

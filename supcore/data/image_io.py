@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import cv2
 import numpy as np
 from PIL import Image, ImageFile, ImageOps
+from PIL.PngImagePlugin import PngInfo
 
 from supcore.data.encodings import BITS, KITTI_SCALE, range_text
 from supcore.data.gray_levels import Levels, doubts_about_levels, measure_levels, stretched
@@ -64,7 +65,7 @@ def read_images(
     """Read the views of one scene like :func:`read_image`.
 
     Cameras store 10, 12 or 14 bits in 16-bit files. Only the 8 most significant bits are kept. All views are scaled
-    equally, since stereo matching compares their brightness. A warning is issued if too few gray levels remain.
+    equally, since stereo matching compares their brightness. If few gray levels remain, ``value_range`` is required.
 
     Args:
         *paths: paths of the images.
@@ -199,8 +200,10 @@ def read_top_rows(path: str | Path, rows: int) -> np.ndarray:
     return comparable_pixels(path)[:rows]
 
 
-def write_image(path: str | Path, image: np.ndarray) -> None:
+def write_image(path: str | Path, image: np.ndarray, comment: str = "") -> None:
     """Write an H×W×3 (RGB) or H×W (gray) uint8 array; the suffix determines the format.
+
+    A PNG file also stores the ``comment``.
 
     Examples:
         >>> write_image("gray.png", np.full((4, 6), 128, np.uint8))
@@ -209,8 +212,11 @@ def write_image(path: str | Path, image: np.ndarray) -> None:
     """
     if image.dtype != np.uint8:
         raise TypeError(f"write_image takes uint8, got {image.dtype}")
+    text = PngInfo()
+    if comment:
+        text.add_text("Comment", comment)
     with atomic_path(path) as temporary:
-        Image.fromarray(image).save(temporary)
+        Image.fromarray(image).save(temporary, pnginfo=text)
 
 
 def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:

@@ -2,9 +2,10 @@
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from multiprocessing.pool import ThreadPool
 from typing import TypeVar
+from weakref import WeakSet
 
 import numpy as np
 
@@ -31,24 +32,27 @@ logger = logging.getLogger(__name__)
 
 CHECKED_PAIRS = 3
 _PAIRS_FOR_RANGE = 100  # thermal cameras drift, so a value range must be estimated from many pairs
-# The tolerated vertical offset between the views, in pixels at an image width of at most 640 px.
+# Vertical offsets between the views, in pixels at an image width of at most 640 px. Above the first, a rig is poorly
+# calibrated, which is part of a network's real error. Above the second, the views have not been rectified.
 LARGEST_VERTICAL_OFFSET = 1.25
+UNRECTIFIED_OFFSET = 2.5
 # If the views have at least this many keypoints but too few matches, they probably show different scenes. In real
 # stereo pairs, more than 5 % of the keypoints match.
 MANY_POINTS = 300
 SMALLEST_DISPARITY = 0.1  # px; a map whose disparities are all smaller is implausible
 NARROWEST = 32  # px; a narrower image is a small crop, whose disparities may exceed its width
-# A ground-truth scale error below the factor WRONG_UNIT may come from resized images; otherwise the unit is wrong.
-OTHER_UNIT = "the ground truth fits the images only if it is"
-WRONG_UNIT = 15
+_NOT_RECTIFIED = "the views are not rectified, since the same point has different rows in them; rectify them first"
 _FOR_DEPTH = "pass --focal-length and --baseline (focal_length and baseline in a configuration)"
 
 Finding = TypeVar("Finding")
 # A function that reads the views of a pair and its disparities in pixels, which are 0 where unknown.
 Read = Callable[[StereoSample], tuple[Image, Image, Map]]
 
+# The pairs that `check_pairs` has accepted. A function that receives them later does not check them again.
+_ACCEPTED: WeakSet[StereoSample] = WeakSet()
 
-def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
+
+def check_pairs(samples: Sequence[StereoSample], read: Read) -> None:
     """Run plausibility checks on a sample of the pairs, and report the problems that most of the sample shows."""
     doubt_gray_levels(_spread(samples, _PAIRS_FOR_RANGE))
     chosen = _spread(samples, CHECKED_PAIRS)
@@ -57,32 +61,47 @@ def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
     except SupError as error:
         logger.debug("The pairs are not checked: %s", error)  # the error is raised later, when the pair is used
         return
+    if not chosen:
+        return
 
-    findings = []
-    with_truth = []
-    for sample, (left, right, truth) in zip(chosen, pairs, strict=True):
-        matches = matched_points(left, right)
-        findings.append(_doubt_about_views(left, right, matches))
-        if sample.disparity:
-            with_truth.append((sample, (*_aligned(left, right, matches), truth)))
-
-    failed_checks = []
-    finding = _of_most(findings)
-    if finding:
-        failed_checks.append(FailedCheck(f"{chosen[0].left}: {finding}"))
+    failed_checks, aligned = _doubts_about_views(chosen[0].left, pairs)
+    with_truth = {sample: pair for sample, pair in zip(chosen, aligned, strict=True) if sample.disparity}
     if with_truth:
-        first, _ = with_truth[0]
-        failed_checks += _doubts_about_truth(
-            first.disparity, [pair for _, pair in with_truth], _remedy(first), _FOR_DEPTH
-        )
+        first = next(iter(with_truth))
+        failed_checks += _doubts_about_truth(first.disparity, list(with_truth.values()), _remedy(first), _FOR_DEPTH)
+    report_failed_checks(*failed_checks)
+    _ACCEPTED.update(samples)
+
+
+def are_accepted(samples: Sequence[StereoSample]) -> bool:
+    """Return whether all these pairs have passed :func:`check_pairs`, or its failed checks were overridden."""
+    return all(sample in _ACCEPTED for sample in samples)
+
+
+def check_pairs_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
+    """Report the failed checks of pairs that a user has passed as arrays. Their ground truth is 0 if they have none."""
+    failed_checks, aligned = _doubts_about_views("pairs", pairs)
+    with_truth = [(left, right, truth) for left, right, truth in aligned if truth.any()]
+    if with_truth:
+        remedy = "convert it to pixels at the size of the images, for example in the argument read"
+        failed_checks += _doubts_about_truth("pairs", with_truth, remedy, "pass focal length × baseline / depth")
     report_failed_checks(*failed_checks)
 
 
-def doubt_truth_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
-    """Report the failed checks of ground truth that a user has passed as arrays, together with its two views."""
-    if pairs:
-        remedy = "convert it to pixels at the size of the images, for example in the argument read"
-        report_failed_checks(*_doubts_about_truth("pairs", pairs, remedy, "pass focal length × baseline / depth"))
+def doubt_cropping(sizes: Mapping[str, tuple[int, int]], remedy: str) -> None:
+    """Report a failed check if cropping all pairs to the smallest (H, W) would cut off more than half of a side."""
+    for axis in (0, 1):
+        smallest = min(sizes, key=lambda name: sizes[name][axis])
+        largest = max(sizes, key=lambda name: sizes[name][axis])
+        if 2 * sizes[smallest][axis] < sizes[largest][axis]:
+            small_height, small_width = sizes[smallest]
+            large_height, large_width = sizes[largest]
+            text = (
+                f"{smallest}: is {small_width}x{small_height} px, to which all pairs are cropped, but {largest} is "
+                f"{large_width}x{large_height} px; leave it out, or {remedy}"
+            )
+            report_failed_checks(FailedCheck(text, is_strong=True))
+            return
 
 
 def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
@@ -138,11 +157,29 @@ def _number_of_most(numbers: Sequence[float | None]) -> float | None:
     return None
 
 
-def _doubt_about_views(left: Image, right: Image, matches: Matches) -> str | None:
+def _doubts_about_views(
+    name: str, pairs: Sequence[tuple[Image, Image, Map]]
+) -> tuple[list[FailedCheck], list[tuple[Image, Image, Map]]]:
+    """Return the failed check that most pairs share, if any, and the pairs with :func:`_aligned` views."""
+    findings = []
+    offsets = []
+    aligned = []
+    for left, right, truth in pairs:
+        matches = matched_points(left, right)
+        findings.append(_problem_of_views(left, right, matches))
+        offsets.append(matches.vertical_offset)
+        aligned.append((*_aligned(left, right, matches), truth))
+    finding = _of_most(findings)
+    if finding is None:
+        return [], aligned
+    is_slight = finding == _NOT_RECTIFIED and float(np.median(offsets)) <= UNRECTIFIED_OFFSET
+    return [FailedCheck(f"{name}: {finding}", is_strong=not is_slight)], aligned
+
+
+def _problem_of_views(left: Image, right: Image, matches: Matches) -> str | None:
     """Describe why two views are not a valid stereo pair, or return None if no problem is detected."""
     if matches.vertical_offset > LARGEST_VERTICAL_OFFSET:
-        finding = "the views are not rectified, since the same point has different rows in them; rectify them first"
-        return f"{finding}, and exchange them, since they seem to be swapped" if matches.are_swapped else finding
+        return _NOT_RECTIFIED + (", and exchange them, since they seem to be swapped" if matches.are_swapped else "")
     if matches.are_swapped:
         return "left and right seem to be swapped, since points lie farther right in the right view; exchange them"
     if not (shows_something(left) and shows_something(right)):
@@ -182,15 +219,13 @@ def _doubts_about_truth(
     fits = [fit for fit in (fit_of(*pair) for pair in known) if fit is not None]
     factor = _number_of_most([fit.better_factor for fit in fits])
     if factor is not None:
-        text = f"{file}: {OTHER_UNIT} {factor_text(factor)}; {remedy}"
-        return [FailedCheck(text, is_strong=max(abs(factor), 1 / abs(factor)) >= WRONG_UNIT)]
+        text = f"{file}: the ground truth fits the images only if it is {factor_text(factor)}; {remedy}"
+        return [FailedCheck(text, is_strong=True)]
 
     failed_checks = []
     if _of_most([not fit.fits for fit in fits]):
-        cause = _cause(fits, remedy, for_depth)
-        failed_checks.append(
-            FailedCheck(f"{file}: the ground truth does not take the left view to the right view{cause}")
-        )
+        text = f"{file}: the ground truth does not take the left view to the right view"
+        failed_checks.append(FailedCheck(text + _cause(fits, remedy, for_depth), is_strong=True))
     impossible = _of_most([_impossible_range(truth) for _, _, truth in known])
     if impossible:
         failed_checks.append(FailedCheck(f"{file}: {impossible}; {remedy}", is_strong=True))
@@ -198,7 +233,7 @@ def _doubts_about_truth(
 
 
 def _cause(fits: Sequence[Fit], remedy: str, for_depth: str) -> str:
-    """Return the end of the warning for ground truth that no scale factor fixes: the likely cause and the remedy."""
+    """Return the end of the message for ground truth that no scale factor fixes: the likely cause and the remedy."""
     if _of_most([fit.is_of_right_view for fit in fits]):
         return (
             ", but fits as the disparity of the right view; use the left view's disparity, which is often stored next "

@@ -152,12 +152,8 @@ def _found_views(source: Path, every: int | None, value_range: Sequence[float] |
         text += f" above the other; pass the recording of the right view after it, {remedy}"
         report_failed_checks(FailedCheck(text, is_strong=not stereo_count and not (is_clear and best == "top-bottom")))
     elif not (stereo_count or is_clear):
-        report_failed_checks(
-            FailedCheck(
-                f"{source}: the arrangement of the views could not be detected, so the frames are split side by side; "
-                f"check the pairs, {remedy}"
-            )
-        )
+        text = f"{source}: the arrangement of the views could not be detected; specify it with --views"
+        report_failed_checks(FailedCheck(text, is_strong=True))
     return best if stereo_count or is_clear else "left-right"
 
 
@@ -241,7 +237,7 @@ def _video(
 
 
 def _in_8_bits(source: Path, frame: np.ndarray, value_range: Sequence[float] | None) -> Image:
-    """Convert an H×W uint16 video frame to H×W×3 uint8, with a warning if too few gray levels remain."""
+    """Convert an H×W uint16 video frame to H×W×3 uint8, and report if too few gray levels remain."""
     stored = np.repeat(frame[..., None], 3, axis=2)
     image = stretched(stored, value_range or (0, LARGEST_VALUE))
     levels = measure_levels(str(source), stored, image, None, value_range)

@@ -1,7 +1,8 @@
 """Write perturbed images, and the predictions of a network for them, into files."""
 
-import logging
 from collections.abc import Sequence
+from contextlib import suppress
+from hashlib import sha256
 from pathlib import Path
 
 import numpy as np
@@ -9,15 +10,14 @@ import torch
 from torch import Tensor
 
 from supcore.data.dataset import StereoDataset, png_names
-from supcore.data.image_io import write_image
+from supcore.data.image_io import decoding, write_image
 from supcore.data.manifest import StereoSample
 from supcore.data.pairing import visible_files
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import atomic_files, atomic_path
-
-logger = logging.getLogger(__name__)
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 SIDES = ("left", "right")
 
@@ -72,7 +72,8 @@ def write_perturbed(
     """Write the perturbed images as ``left/<name>.png`` and ``right/<name>.png``, named like the original files.
 
     If several images have the same name, the new names also include the original folders. All files are moved into
-    place at the end, so that the files of an earlier run are replaced together. Other images are kept, with a warning.
+    place at the end, so that the files of an earlier run are replaced together. Other images with the same SUP and
+    ``image_size`` are kept.
 
     Args:
         perturbation: the SUP to add. Its size must be compatible with the pairs.
@@ -82,7 +83,7 @@ def write_perturbed(
 
     Raises:
         SupError: epsilon is below one gray level, so 8-bit files would not change; an output would overwrite an input
-            image; or a file cannot be read.
+            image; the folder contains images with another SUP; or a file cannot be read.
     """
     if perturbation.epsilon < 1 / 255:
         raise SupError(
@@ -93,7 +94,8 @@ def write_perturbed(
     right_names = [Path("right", name) for name in png_names([sample.right for sample in samples])]
     files = [Path(folder, name) for name in (*left_names, *right_names)]
     _check_originals_stay(samples, files)
-    _warn_of_mixture(Path(folder), files)
+    description = _description(perturbation, image_size)
+    _doubt_mixture(Path(folder), files, description)
 
     images = [
         StereoSample(sample.left, sample.right, bits=sample.bits, value_range=sample.value_range) for sample in samples
@@ -103,8 +105,8 @@ def write_perturbed(
         for index, (left_name, right_name) in enumerate(zip(left_names, right_names, strict=True)):
             left, right = pairs[index].views()
             perturbed_left, perturbed_right = perturbation(left, right)
-            _write_png(room / left_name, to_8_bits(left, perturbed_left, perturbation.epsilon))
-            _write_png(room / right_name, to_8_bits(right, perturbed_right, perturbation.epsilon))
+            _write_png(room / left_name, to_8_bits(left, perturbed_left, perturbation.epsilon), description)
+            _write_png(room / right_name, to_8_bits(right, perturbed_right, perturbation.epsilon), description)
 
 
 def _check_originals_stay(samples: Sequence[StereoSample], files: Sequence[Path]) -> None:
@@ -118,17 +120,27 @@ def _check_originals_stay(samples: Sequence[StereoSample], files: Sequence[Path]
             raise SupError(f"{file}: is one of the images to perturb; choose another output folder")
 
 
-def _warn_of_mixture(folder: Path, files: Sequence[Path]) -> None:
-    """Warn if the folder contains images from another run, which could be evaluated with the new images by mistake."""
+def _description(perturbation: StereoPerturbation, image_size: tuple[int, int] | None) -> str:
+    """Return the comment of a perturbed image, which identifies its SUP and any resizing."""
+    tiles = torch.stack([perturbation.left, perturbation.right]).detach().cpu().numpy()
+    size = "{}x{}".format(*image_size) if image_size else "stored"
+    return f"SUP {sha256(tiles.tobytes()).hexdigest()[:16]}, image size {size}"
+
+
+def _doubt_mixture(folder: Path, files: Sequence[Path], description: str) -> None:
+    """Report a failed check if other images would remain in the folder, and be evaluated with the new ones."""
     for side in SIDES:
-        others = set(visible_files(folder / side, "**/*")).difference(files)
-        others = {file for file in others if file.is_file()}
-        if others:
-            logger.warning(
-                f"{min(others)}: is left over from another run and remains among the new images; if its SUP or size "
-                "differs, delete it before you evaluate the folder"
-            )
-            return
+        for file in sorted(set(visible_files(folder / side, "**/*")).difference(files)):
+            if file.is_file() and _comment_of(file) != description:
+                text = f"{file}: was not written with this SUP and image size; delete it, or choose another folder"
+                report_failed_checks(FailedCheck(text, is_strong=True))
+                return
+
+
+def _comment_of(file: Path) -> object:
+    with suppress(SupError), decoding(file, "image") as image:
+        return image.info.get("Comment")
+    return None
 
 
 def to_8_bits(clean: Tensor, perturbed: Tensor, epsilon: float) -> Tensor:
@@ -149,6 +161,6 @@ def to_8_bits(clean: Tensor, perturbed: Tensor, epsilon: float) -> Tensor:
     return (255 * clean + change).round().to(torch.uint8)
 
 
-def _write_png(file: Path, image: Tensor) -> None:
+def _write_png(file: Path, image: Tensor, comment: str = "") -> None:
     """Write a 1×3×H×W uint8 image."""
-    write_image(file, np.ascontiguousarray(image[0].permute(1, 2, 0).cpu().numpy()))
+    write_image(file, np.ascontiguousarray(image[0].permute(1, 2, 0).cpu().numpy()), comment)

@@ -124,7 +124,8 @@ class OutputCheck:
         if fit.is_of_right_view:
             failed_checks.append(
                 FailedCheck(
-                    f"{name}: its output fits the right view better than the left; return the left view's disparity"
+                    f"{name}: its output fits the right view better than the left; return the left view's disparity",
+                    is_strong=True,
                 )
             )
         if failed_checks or fit.fits:

@@ -32,8 +32,6 @@ class ThirdPartyState:
         kernels: the function that ``accelerate`` has installed to run ``estimate``.
         search_options: prediction options that apply when predictions are only used to rank perturbations.
         saved_part: the submodule whose parameter names are used in the network's weights files.
-        open_ranges: if the input range was guessed, all candidate ranges, each with its error in pixels on a pair with
-            known disparity.
         was_repeated: whether the network has been checked for randomness and for state that persists between calls.
     """
 
@@ -42,7 +40,6 @@ class ThirdPartyState:
     kernels: Callable[..., list[Tensor]] | None = None
     search_options: Mapping[str, bool] = field(default_factory=dict)
     saved_part: str = ""
-    open_ranges: Mapping[str, float] = field(default_factory=dict)
     was_repeated: bool = False
 
     @staticmethod

@@ -20,7 +20,6 @@ from supcore.data.dataset import StereoDataset, whole_tiles
 from supcore.data.given_pairs import chosen_pairs, given_pairs
 from supcore.errors import SupError
 from supcore.evaluation.disparity_range import check_range
-from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.base import folded_error
@@ -283,8 +282,6 @@ def _check_inputs(
     network: StereoNetwork, training: StereoDataset, checked: StereoDataset, crop_size: tuple[int, int]
 ) -> None:
     """Report the problems that would make the training useless."""
-    choose_range(network, checked)
-    doubt_guess(network, checked, JUDGED_PAIRS)
     check_range(network, training)
     check_adapters(network, *window(training[0], crop_size, 0).views(network.device))
     judge_matcher(network, checked)

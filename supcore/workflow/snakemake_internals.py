@@ -575,6 +575,15 @@ class PlannedJob:
         """The path of the job's first log file, or None."""
         return next(map(str, self._job.log), None)
 
+    @cached_property
+    def script(self) -> Path | None:
+        """The path of the rule's script or notebook, or None. The file does not exist if the workflow is remote."""
+        rule = self._job.rule
+        name = str(rule.script or rule.notebook or "")
+        if "{" in name:
+            name = self._job.format_wildcards(name)
+        return Path(rule.basedir.get_path_or_uri(True), name) if name else None
+
     @property
     def benchmark(self) -> str | None:
         """The path of the job's benchmark file, which contains its run time and memory use, or None."""

@@ -24,7 +24,6 @@ from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, load_pretrained, make_sup
 from supcore.attack.sup.convergence import Continuation
 from supcore.attack.sup.reference_pairs import split_pairs
-from supcore.attack.sup.seen_pairs import HEADER, pair_hash
 from supcore.benchmark import benchmark
 from supcore.benchmark.pairs import selected
 from supcore.benchmark.pool import PoolEntry, read_entry
@@ -33,6 +32,7 @@ from supcore.data import StereoDataset
 from supcore.data.given_pairs import given_pairs
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
+from supcore.evaluation.pair_hashes import HEADER, pair_hash
 from supcore.perturbation.compact import packed
 from supcore.training import validate
 from supcore.training.before_after import DefenseCheck

@@ -223,6 +223,9 @@ def test_the_manuals_rule_of_ones_own(project):
     assert project.plan(rows, snakefile=snakefile).rules == {}
     assert "least_d1 50 → 0" in project.make(rows, snakefile=snakefile.replace("=50", "=0"))
     assert project.read(rows).count(b"\n") == project.read(TABLE).count(b"\n")
+    (project.folder / "worst_rows.py").write_text(script.replace("worst.to_csv", "worst[:1].to_csv"))
+    project.make(rows, snakefile=snakefile.replace("=50", "=0"))
+    assert project.read(rows).count(b"\n") == 2
 
 
 @pytest.mark.promise

@@ -125,6 +125,7 @@ def configuration(position, keys):
     config |= {"seed": 1, "threads": 1}  # which other settings have, too
     config["evaluation"] = {"batch": 2, "datasets": {"streets": {"split": "all", "weights": ["demo"]}}}
     config["evaluation"]["datasets"]["streets"] |= {"networks": ["psmnet"], "sources": ["steps", "stripes"]}
+    config["despite_doubts"] = True  # the SUPs are optimized on the reported pairs
     splits = {"all": ":", "some": ":2"}
     config["datasets"] = {"streets": {"layout": "pairs", "root": "streets", "splits": splits}}
     if "second_start" in of_sources:  # which reported pairs may not choose

@@ -54,8 +54,7 @@ class Case:
 
     Attributes:
         converted: the first digits of the hash of the converted weights in version 0.13.0, if the input is fixed.
-        warning: a part of the warning that all three routes give.
-        unapplied: options that only the library and the commands apply. The workflow must name them in a warning.
+        unapplied: options that only the library and the commands apply. The workflow must ask for them.
     """
 
     network: str
@@ -64,7 +63,6 @@ class Case:
     converted: str = ""
     options: dict = field(default_factory=dict)
     key: str | None = None
-    warning: str = ""
     unapplied: dict = field(default_factory=dict)
     is_real: bool = False
 
@@ -79,21 +77,19 @@ CASES = {
     "demo": Case("psmnet", "demo", {"bundled": "resources/demo_weights/psmnet.safetensors"}, "91391752"),
     "options_in_header": file("psmnet", "aligned.safetensors", "2bd0ab79"),
     "overridden_header": file("psmnet", "aligned.safetensors", "91391752", options={"align_corners": False}),
-    "options_in_provenance": file("psmnet", "old.safetensors", "91391752", options=SMALL, unapplied=ALIGNED),
+    "options_in_provenance": file("psmnet", "old.safetensors", "2bd0ab79", options=SMALL, unapplied=ALIGNED),
     "checkpoint": file("psmnet", "training.pth", "91391752", options=SMALL, key="average"),
     "hub": Case("psmnet", "hf://me/stereo/model.safetensors", HUB, "2bd0ab79", options=SMALL | ALIGNED),
     "release": Case("psmnet", "kitti15", {"registry": "kitti15"}),
     "student": Case("aanet", "distilled", {"registry": "distilled"}, "53ebfdf4"),
-    "unpacked_release": file("psmnet", "psmnet_kitti15.checkpoint", "91391752", options=SMALL, unapplied=ALIGNED),
+    "unpacked_release": file("psmnet", "psmnet_kitti15.checkpoint", "2bd0ab79", options=SMALL),
     "subclass": file("tests.toy_network:Toy", "toy.safetensors"),
     "module": file("mine.py:build", "module.pth", "2b98df05"),
     "module_with_its_weights": Case("mine.py:build_trained", None, {"untrained": True}, "6cec3fd4"),
     "onnx": Case("matcher.onnx", None, {"untrained": True}),
     "real_release": Case("nvresnet2d", "kitti_raw", {"registry": "kitti_raw"}, "377c11e1", is_real=True),
     "real_difference": Case("anynet", "defended_kitti", {"registry": "defended_kitti"}, "c4167bf8", is_real=True),
-    "real_file": file(
-        "nvresnet2d", f"downloads/{FILES['nvresnet2d']}", "5ebc04ad", warning="disparity_factor", is_real=True
-    ),
+    "real_file": file("nvresnet2d", f"downloads/{FILES['nvresnet2d']}", "377c11e1", is_real=True),
 }
 
 
@@ -126,18 +122,25 @@ def workspace(tmp_path_factory):
 
 
 def through_workflow(workspace, name, case):
-    """The network that the jobs of a run get, the warnings of its conversion, and the converted file."""
+    """The network that the jobs of a run get, and the converted file."""
     config = yaml.safe_load(SMOKE.read_text())
-    entry = case.entry | {"options": case.options}
-    config["networks"] = {name: {"architecture": case.network, "weights": {"demo": entry}}}
-    (workspace.folder / "mine.yaml").write_text(yaml.safe_dump(config))
     weights = f"results/weights/{name}/demo.safetensors"
-    said = workspace.make(weights, config="mine.yaml", cores=1)
+
+    def configure(options):
+        entry = case.entry | {"options": options}
+        config["networks"] = {name: {"architecture": case.network, "weights": {"demo": entry}}}
+        (workspace.folder / "mine.yaml").write_text(yaml.safe_dump(config))
+
+    if case.unapplied:
+        configure(case.options)
+        refused = workspace.snakemake("--dry-run", weights, config="mine.yaml")
+        assert refused.returncode != 0
+        assert all(option in refused.stdout for option in case.unapplied)
+    configure(case.options | case.unapplied)
+    workspace.make(weights, config="mine.yaml", cores=1)
     settings = read_json((workspace.folder / weights).with_suffix(".json"))["settings"]
-    assert all(warning in said for warning in settings.get("warnings", []))
-    for warning in settings.get("warnings", []):  # a later run converts nothing, and must still warn
-        assert warning.rpartition("/")[2] in workspace.make(weights, config="mine.yaml", cores=1)
-    return load_network(settings["params"]["network"], weights, "cpu"), settings.get("warnings", []), weights
+    assert "warnings" not in settings
+    return load_network(settings["params"]["network"], weights, "cpu"), weights
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning", "ignore::torch.jit.TracerWarning")
@@ -155,22 +158,18 @@ def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
     with noting_doubts() as command_warnings:
         options = tuple(f"{option}={json.dumps(value)}" for option, value in case.options.items())
         command = chosen_network(case.network, case.weights, options, case.key, cache, "cpu")
-    workflow, workflow_warnings, converted = through_workflow(workspace, name, case)
+    workflow, converted = through_workflow(workspace, name, case)
 
     assert sha256(converted).startswith(case.converted)
-    assert command_warnings == library_warnings
-    assert [case.warning in text for text in library_warnings] == [True] * bool(case.warning)
-    expected = [case.warning, *case.unapplied]
-    assert len(workflow_warnings) == any(expected)
-    assert all(word in "".join(workflow_warnings) for word in expected)
+    assert command_warnings == library_warnings == []
 
     size = (256, 256) if name == "release" else (64, 128)  # the published PSMNet pools over 256 pixels
     left = torch.rand(1, 3, *size, generator=torch.Generator().manual_seed(0))
     prediction = library.predict(left, left.roll(-5, 3))
     assert torch.equal(command.predict(left, left.roll(-5, 3)), prediction)
-    assert torch.equal(workflow.predict(left, left.roll(-5, 3)), prediction) != bool(case.unapplied)
+    assert torch.equal(workflow.predict(left, left.roll(-5, 3)), prediction)
     assert vars(command.options) == vars(library.options)
-    assert vars(workflow.options) | case.unapplied == vars(library.options)
+    assert vars(workflow.options) == vars(library.options)
 
 
 # ---- weights that version 0.10.0 did not verify ----------------------------------------------------------------------

@@ -190,7 +190,10 @@ def test_the_tested_pairs_that_a_finished_sup_has_seen_are_counted(run, tmp_path
     seen = read_manifest("results/manifests/synthetic_driving/test.csv")[1:2]
     StereoPerturbation.load("psmnet_tile32_norm002.pth").save("seen.safetensors", searched_pairs_header(seen))
     shutil.move("seen.safetensors", "psmnet_tile32_norm002.pth")
-    workspace.make("results/tables/overlap.csv", config=run.config)
+    refused = workspace.snakemake("results/tables/overlap.csv", config=run.config)
+    assert refused.returncode != 0
+    assert "remove them from one of the splits" in refused.stdout
+    workspace.make("results/tables/overlap.csv", "--config", "despite_doubts=true", config=run.config)
     (row,) = csv.DictReader(workspace.read("results/tables/overlap.csv").decode().splitlines())
     assert (row["role"], row["shared"]) == ("optimizing released SUPs (theirs)", "1")
     assert seen[0].left.endswith(row["examples"])

@@ -7,9 +7,12 @@ import zipfile
 
 import pytest
 
-from supcore.attack.sup.seen_pairs import warn_of_seen_pairs
+from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
+from supcore.errors import SupError
+from supcore.evaluation.pair_hashes import unseen_pairs
 from supcore.ops.convolution_kernels import convolution_backend
+from supcore.perturbation import StereoPerturbation
 from supcore.workflow.launch.console import status_lines
 from tests.workflow.conftest import SMOKE, forked_snakemake, is_record, supcore
 
@@ -99,13 +102,14 @@ def test_provenance_names_inputs_code_and_device(smoke):
     assert {f"results/figures/{figure.name}" for figure in (smoke.folder / "results/figures").glob("*.png")} <= made
 
 
-def test_a_sup_knows_the_pairs_that_it_was_made_on(smoke, monkeypatch, caplog):
+def test_a_sup_knows_the_pairs_that_it_was_made_on(smoke, monkeypatch):
     monkeypatch.chdir(smoke.folder)
-    for split in ("test", "train"):
-        warn_of_seen_pairs(
-            f"results/{SUP}.safetensors", read_manifest(f"results/manifests/synthetic_driving/{split}.csv")
-        )
-    assert ["was optimized on 4 of these 4 pairs" in line for line in caplog.messages] == [True]
+    sup = StereoPerturbation.load(f"results/{SUP}.safetensors")
+    folder = "results/manifests/synthetic_driving"
+    test, train = (StereoDataset(read_manifest(f"{folder}/{split}.csv")) for split in ("test", "train"))
+    assert len(unseen_pairs(sup, test)) == len(test)
+    with pytest.raises(SupError, match="was optimized on 4 of these 4 pairs"):
+        unseen_pairs(sup, train)
 
 
 def test_a_second_run_does_nothing_and_no_unfinished_work_is_left(smoke):

@@ -222,17 +222,12 @@ def _written_before(output: Path, test: str) -> Iterator[None]:
 
 def _found_pairs(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset":
     """Return the pairs that the options specify."""
-    from supcore.data.plausibility import OTHER_UNIT
     from supcore.evaluation.published.paper_datasets import training_split
-    from supcore.utils.validation.plausibility import FailedCheck, noted_doubts, report_failed_checks
 
     # Fine-tuning defaults to the training split, whereas evaluation defaults to the reported split.
     if named.dataset and not named.split:
         named = replace(named, split=training_split(named.dataset))
-    pairs = named._find(network_arguments)
-    # Treat a wrong disparity unit as an error: training would learn it within a few steps and report a false gain.
-    report_failed_checks(*(FailedCheck(text, is_strong=True) for text in noted_doubts() if OTHER_UNIT in text))
-    return pairs
+    return named._find(network_arguments)
 
 
 def _is_given(option: str) -> bool:

@@ -287,8 +287,7 @@ def config_file(name: str | Path) -> str:
 
 
 def _files_with_content(names: Sequence[str | Path]) -> list[str]:
-    """Return the paths of the configurations that contain settings, or else the demo's path. Warn about the others."""
-    from supcore.utils.files.package_files import shipped_file
+    """Return the paths of the configurations that contain settings. An empty one is accepted only as an overlay."""
     from supcore.utils.files.yaml_files import read_yaml
 
     files = []
@@ -299,10 +298,11 @@ def _files_with_content(names: Sequence[str | Path]) -> list[str]:
                 empty.append(file)
                 continue
         files.append(file)
-    consequence = "the file is ignored" if files else "the demo's configuration is used instead"
+    if empty and not files:
+        raise SupError(f"{empty[0]}: contains no setting; add your settings, or leave out --configfile to run the demo")
     for file in empty:
-        click.echo(f"warning: {file}: contains no setting, so {consequence}; add your settings to it", err=True)
-    return files or [str(shipped_file("config/config.yaml"))]
+        click.echo(f"warning: {file}: contains no setting, so the file is ignored; add your settings to it", err=True)
+    return files
 
 
 def default_config() -> str:

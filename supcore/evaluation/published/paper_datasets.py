@@ -14,7 +14,7 @@ from supcore.data.layouts import find_layout
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import StereoSample
 from supcore.data.pairing import is_readable_folder
-from supcore.data.plausibility import warn_of_doubts
+from supcore.data.plausibility import check_pairs
 from supcore.errors import SupError
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.yaml_files import read_yaml
@@ -74,7 +74,7 @@ def paper_pairs(
         samples = _with_encoding(samples, truth_options, layout_options)
     if stored_range is not None:
         samples = [replace(sample, value_range=range_text(stored_range)) for sample in samples]
-    warn_of_doubts(samples, stored_pair)
+    check_pairs(samples, stored_pair)
     return StereoDataset(samples, image_size or tuple(paper["image_size"]))
 
 

@@ -1,8 +1,7 @@
 """Format the results of auto-detection for the user, in the syntax of network options."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 
-from supcore.networks.autodetect.conventions import InputConvention
 from supcore.networks.autodetect.probing import Conventions
 from supcore.networks.spec.advice import overriding_advice
 
@@ -20,17 +19,10 @@ def findings(
 
     lines = [f"  {kind}: {' '.join(words)}" for kind, words in options.items() if words]
     if options["guessed"]:
-        lines[-1] += f"{_rivals(found.feeding, found.rivals)}; {overriding_advice()}"
+        lines[-1] += f"; {overriding_advice()}"
     return [*lines, f"  error on pairs of known disparity: {found.error:.2f} px"]
 
 
 def _as_option(name: str, value: object) -> str:
     """Format a setting in the syntax of ``--option``."""
     return f"{name}={f'{value:g}' if isinstance(value, float) else str(value).lower()}"
-
-
-def _rivals(best: InputConvention, rivals: Sequence[InputConvention]) -> str:
-    """Return a remark that lists the input conventions that fit nearly as well as ``best``; empty if there are none."""
-    others = [f"values={rival.values}" for rival in rivals if rival.values != best.values]
-    others += [_as_option("bgr", rival.bgr) for rival in rivals if rival.values == best.values]
-    return f" (nearly as good: {', '.join(others)})" if others else ""

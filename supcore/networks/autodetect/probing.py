@@ -1,11 +1,12 @@
 """Auto-detect the conventions of an ONNX file or of PyTorch code by running it on pairs with known disparity.
 
 The order of the views and the output's index, sign and scale determine whether the disparities are correct at all, so
-they can be detected reliably. The input range and the color order affect accuracy only slightly, so they are guesses.
+they can be detected reliably. A network may be slightly more accurate with a wrong input range or color order, so the
+user must state these unless one candidate is clearly best.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import cache
 from importlib.util import find_spec
 from itertools import product
@@ -33,6 +34,7 @@ from supcore.networks.autodetect.conventions import (
 )
 from supcore.networks.autodetect.inputs import FREE_SIZE, Probed
 from supcore.networks.options import OnnxNetworkOptions, OnnxPacking, OnnxValues
+from supcore.networks.spec.advice import setting_advice
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -45,7 +47,8 @@ MOST_BIAS = 1.2  # a scale error below this ratio is treated as the network's bi
 CLEAR_ERROR = 1.0  # the search for the view order and the output stops at an error below this value
 TIE = 1.07  # among conventions whose errors are within this ratio, the most common one is selected
 MOST_DIFFERENCE_OF_TIES = 0.25  # mean difference in px below which a wrong color order barely affects metrics
-RIVAL = 1.25  # conventions within this ratio of the best error are reported as alternatives
+RIVAL = 1.25  # conventions within this ratio of the best error cannot be ruled out
+SAME_PREDICTION = 0.02  # mean difference in px below which two input ranges are equivalent for a network
 SHIFT = 4  # px; the right view is shifted by this amount to test whether the disparities change accordingly
 
 
@@ -72,17 +75,13 @@ class Conventions:
         feeding: the input conventions.
         reading: the output conventions.
         error: the mean error on the pairs with known disparity, see :data:`CAP`.
-        rivals: other input ranges or color orders that fit nearly as well.
         pair: a pair with known disparity, at a size that the network accepts.
-        open_ranges: if the input range was guessed, the error on the real image pair for each range that was tried.
     """
 
     feeding: InputConvention
     reading: OutputConvention
     error: float
-    rivals: Sequence[InputConvention]
     pair: KnownPair
-    open_ranges: Mapping[str, float] = field(default_factory=dict)
 
 
 def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = False) -> Conventions:
@@ -94,8 +93,10 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
         has_open_width: whether the network will receive images of other widths. If so, a second width is tested.
 
     Raises:
-        SupError: the inputs are incompatible with the given packing, or no output is an image-shaped map.
-        DoubtError: no convention yields the known disparities, or the output ignores a shift of the right view.
+        SupError: the inputs are incompatible with the given packing, no output is an image-shaped map, or several
+            input ranges fit.
+        DoubtError: no convention yields the known disparities, the output ignores a shift of the right view, or the
+            color order is uncertain.
     """
     if options.packing not in (None, *packings(file)):
         possible = " or ".join(packings(file))
@@ -112,12 +113,12 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
     close = [candidate for candidate, error in on_photograph.items() if error <= RIVAL * least]
     errors = {candidate: prober.mean_error(candidate, output_convention) for candidate in close}
     best = _most_common_of_best(errors)
+    prober.check_range(best, close, output_convention)
     if options.bgr is None and not is_gray(file.inputs):
         other_colors = replace(best, bgr=True)
         errors[other_colors] = prober.mean_error(other_colors, output_convention)
         best = _most_common_of_best({candidate: errors[candidate] for candidate in (best, other_colors)})
 
-    rivals = [candidate for candidate, error in errors.items() if candidate != best and error <= RIVAL * errors[best]]
     output_convention = prober.last_of_equal_outputs(best, output_convention)
     pair = prober.pairs(best.packing)[0]
     # A given factor is used as is, unless it equals the test width: earlier releases printed that value for outputs
@@ -132,13 +133,10 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
     if is_of_width:
         output_convention = replace(output_convention, reference_width=pair.truth.shape[3])
 
-    # A weak network may do better with a wrong color order or input range, so the best fit can be wrong.
+    # A weak network may do better with a wrong color order, so the best fit can be wrong.
     if best.bgr and options.bgr is None:
         prober.check_colors(best, output_convention)
-    open_ranges = {
-        str(input_convention.values): error for input_convention, error in on_photograph.items() if len(candidates) > 1
-    }
-    return Conventions(best, output_convention, errors[best], rivals, pair, open_ranges)
+    return Conventions(best, output_convention, errors[best], pair)
 
 
 def is_relative(file: Probed, feeding: InputConvention, reading: OutputConvention, pair: KnownPair) -> bool:
@@ -295,16 +293,34 @@ class _Prober:
             return output_convention
         return max(equal, key=lambda each: (self.file.output_work[each.output], each.output))
 
+    def difference(self, first: InputConvention, second: InputConvention, output_convention: OutputConvention) -> float:
+        """Return the mean difference in pixels between the disparities of the real pair under two input conventions."""
+        size = self.pairs(first.packing)[0].truth.shape[2:]
+        of_first, of_second = (output_convention.disparity(self.outputs(each, 0), size) for each in (first, second))
+        return float((of_first - of_second).abs().nanmean())
+
+    def check_range(
+        self, best: InputConvention, close: Sequence[InputConvention], output_convention: OutputConvention
+    ) -> None:
+        """Raise an error if another input range among ``close`` yields other disparities than the best guess."""
+        rivals = [each.values for each in close if self.difference(best, each, output_convention) > SAME_PREDICTION]
+        if rivals:
+            raise SupError(
+                f"{self.file.path}: its input range cannot be detected: {best.values} is the best guess, but images do "
+                f"not rule out {' or '.join(rivals)}; look up the range in the network's preprocessing code, and "
+                f"{setting_advice('values', best.values)}"
+            )
+
     def check_colors(self, best: InputConvention, output_convention: OutputConvention) -> None:
-        """Warn if the BGR color order was guessed and RGB yields noticeably different disparities."""
-        size = self.pairs(best.packing)[0].truth.shape[2:]
-        guessed, usual = (
-            output_convention.disparity(self.outputs(each, 0), size) for each in (best, replace(best, bgr=False))
-        )
-        difference = float((guessed - usual).abs().mean())
+        """Report a failed check if the BGR color order was guessed and RGB yields noticeably different disparities."""
+        difference = self.difference(best, replace(best, bgr=False), output_convention)
         if difference > MOST_DIFFERENCE_OF_TIES:
-            text = f"bgr=true fits better than false, which may be chance, and moves disparities by {difference:.1f} px"
-            report_failed_checks(FailedCheck(f"{self.file.path}: {text}; set the option bgr"))
+            text = (
+                f"{self.file.path}: bgr=true fits better than false, which may be chance, and moves disparities by "
+                f"{difference:.1f} px; look up the color order in the network's preprocessing code, and "
+                f"{setting_advice('bgr', True)} or false"
+            )
+            report_failed_checks(FailedCheck(text, is_strong=True))
 
     def check_error(self, input_convention: InputConvention, output_convention: OutputConvention) -> None:
         """Report a failed check if even the best convention has a large error on the real image pair."""

@@ -163,7 +163,7 @@ def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
     # Many files change PyTorch settings on import. No prediction is affected, so restore the settings silently.
     with Surroundings(name, repository)(building_device()), restoring_torch_settings():
         try:
-            return repository.load(use_module)
+            return repository.load(use_module, own_sources(name))
         except (ImportError, SyntaxError) as error:
             problem = f"network {name}: module {module_name} cannot be imported: {error}"
             if isinstance(error, SyntaxError) or not error.name:

@@ -158,10 +158,7 @@ class ModuleNetwork(StereoNetwork):
             changed = self._changed_since(origin)
             if changed:
                 self._probe_again(origin, changed)
-            stored = origin_of(self).options or {}
-            self._fill(stored)
-            if self.options.values == stored.get("values"):
-                self._foreign.open_ranges = origin.open_ranges
+            self._fill(origin_of(self).options or {})
         self._probe()
         self.padding_unit = self.options.padding_unit
         self._is_complete = True
@@ -206,9 +203,6 @@ class ModuleNetwork(StereoNetwork):
             "%s, so its output conventions were auto-detected again; keeping values=%s", subject, self.options.values
         )
 
-    def _use_range(self, values: str) -> None:
-        self.options = replace(self.options, values=values)
-
     def _follow_names(self, names: Collection[str]) -> None:
         """Find the submodule whose names match the loaded file, so that saved weights omit the wrapper's prefix."""
         endings: set[str] = set()  # suffixes of the dotted names; for a.b.c, these are a.b.c, b.c and c
@@ -251,11 +245,10 @@ class ModuleNetwork(StereoNetwork):
         found = probe(code, options, has_open_width=True)
         self._fill(asdict(found.feeding) | asdict(found.reading))
         self._fill({"padding_unit": unit or code.padding_unit(found.feeding, found.reading)})
-        self._foreign.open_ranges = found.open_ranges or self._foreign.open_ranges
         self._try_share(code)
         settings = {name: getattr(self.options, name) for name in _CONVENTIONS}
         stated = [name for name, value in {**given, "padding_unit": unit}.items() if value is not None]
-        logger.warning("\n".join([f"{code.path}:", *findings(settings, stated, ("values", "bgr"), found)]))
+        logger.warning("\n".join([f"{code.path}:", *findings(settings, stated, ["bgr"], found)]))
 
     def _try_share(self, code: ProbedCode) -> None:
         """Set ``reference_width`` for a width-relative output, for which earlier releases stored only ``factor``."""

@@ -160,7 +160,7 @@ class ProbedCode:
         return size
 
     def _check_scale(self, size: Size, input_convention: InputConvention, output_convention: OutputConvention) -> bool:
-        """Warn if the disparities for the test image, cropped or padded to ``size``, are correct only up to a scale.
+        """Report if the disparities for the test image, cropped or padded to ``size``, are correct only up to a scale.
 
         Returns:
             Whether all disparities are finite.
@@ -177,9 +177,8 @@ class ProbedCode:
         is_judged = min(size) >= SMALLEST_JUDGED_SIDE and scale > 0 and pair.error(scale * disparity) < MOST_ERROR
         if is_judged and max(scale, 1 / scale) > MOST_SCALE:
             text = f"on images of {size[0]}x{size[1]}, its disparities are {1 / scale:.2f} times the true ones"
-            report_failed_checks(
-                FailedCheck(f"{self.path}: {text}; check the options factor and reference_width", topic=self.path)
-            )
+            text = f"{self.path}: {text}; check the options factor and reference_width"
+            report_failed_checks(FailedCheck(text, is_strong=True, topic=self.path))
         return bool(disparity.isfinite().all())
 
     def takes_batches(self, size: Size, feeding: InputConvention, reading: OutputConvention) -> bool:

@@ -6,7 +6,7 @@
 import importlib
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from importlib.machinery import PathFinder
 from pathlib import Path
@@ -14,6 +14,7 @@ from types import ModuleType
 from typing import Any, ClassVar, TypeVar
 
 from supcore.errors import SupError
+from supcore.utils.imports.edited_modules import forget_if_edited, modules_of, note_sources
 from supcore.utils.imports.source_files import is_installed, located
 
 Result = TypeVar("Result")
@@ -46,21 +47,36 @@ class Repository:
     def __reduce__(self) -> tuple[Any, ...]:
         return Repository._at, (self._folder, self._module)
 
-    def load(self, use: Callable[[ModuleType], Result]) -> Result:
-        """Import the network's module and call ``use`` on it. Retry if a loaded module shadowed a repository module."""
+    def load(self, use: Callable[[ModuleType], Result], sources: Collection[Path]) -> Result:
+        """Import the network's module, again if its code has been edited, and call ``use`` on it.
+
+        Args:
+            use: receives the module.
+            sources: the files that the module is known to import, including its own.
+        """
         with self.entered():
+            imported = modules_of(sources, self._modules)
+            if forget_if_edited(imported):
+                self._modules = {name: module for name, module in self._modules.items() if name not in imported}
             try:
-                result = self._noting(use)
-            except Exception:
-                if not self._hide_namesakes():
-                    raise
-            else:
-                if not self._hide_namesakes():
-                    return result
-            for name in self._modules:
-                sys.modules.pop(name, None)
-            self._modules.clear()
-            return self._noting(use)
+                return self._without_namesakes(use)
+            finally:
+                note_sources(modules_of(sources, self._modules).values())
+
+    def _without_namesakes(self, use: Callable[[ModuleType], Result]) -> Result:
+        """Call ``use`` on the module. Retry if a loaded module shadowed a module of the repository."""
+        try:
+            result = self._noting(use)
+        except Exception:
+            if not self._hide_namesakes():
+                raise
+        else:
+            if not self._hide_namesakes():
+                return result
+        for name in self._modules:
+            sys.modules.pop(name, None)
+        self._modules.clear()
+        return self._noting(use)
 
     def at_home(self, function: Callable[[], Result], *, builds: bool = False) -> Result:
         """Call repository code, whose paths may be relative to the current working directory or to the repository.

@@ -27,7 +27,7 @@ from supcore.networks.loading.state_dicts import SavedState, read_saved_state, w
 from supcore.networks.loading.verification import Attempt, Initial, Outcome, holds, load_first
 from supcore.networks.registry import is_own
 from supcore.networks.spec.architecture import Architecture
-from supcore.networks.spec.missing_options import warn_of_lacking_options
+from supcore.networks.spec.missing_options import check_needed_options
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
 from supcore.networks.third_party import ThirdPartyState
 from supcore.utils.files.private_paths import without_private_paths
@@ -113,16 +113,15 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     network keeps its previous state.
 
     This function does not change the network's options. If the file was saved with other options, or contains
-    pretrained weights that need others, a warning lists those that you did not pass to ``build_network``.
-    :func:`~supcore.networks.load_pretrained` applies the options of saved files, and of pretrained weights that you
-    select by name.
+    pretrained weights that need others, an error lists those that you did not pass to ``build_network``.
+    :func:`~supcore.networks.load_pretrained` applies them.
 
     Args:
         network: the network to load into.
         path: the path of the file.
         key: the entry of a PyTorch file that contains the weights, with dots between nested entries. The default is
-            ``state_dict`` or ``model``, or else the only entry whose weights fit the network. The key may also be a
-            prefix of the parameter names, such as ``ema``.
+            the only entry whose weights fit the network. The key may also be a prefix of the parameter names, such as
+            ``ema``.
         prefix: added to every name in the file, such as ``"net."`` for the weights of the submodule ``self.net``. By
             default, wrapper prefixes such as ``_orig_mod.`` or ``model.`` are ignored when names are matched.
 
@@ -136,19 +135,21 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         >>> load_weights(build_network("psmnet", **options), "small.safetensors")
         []
     """
-    ignored = load_as_built(network, path, key, prefix)
-    warn_of_lacking_options(network, Path(path))
-    return ignored
+    return load_as_built(network, path, key, prefix, partial(check_needed_options, network, Path(path)))
 
 
-def load_as_built(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
-    """Like :func:`load_weights`, but leave it to the caller to apply or report the options that the file needs."""
+def load_as_built(
+    network: nn.Module, path: str | Path, key: str | None, prefix: str, check: Callable[[], None] | None = None
+) -> list[str]:
+    """Like :func:`load_weights`, but with the caller's ``check`` of the options. If it raises, the load is undone."""
     order = getattr(network, "_foreign", ThirdPartyState()).order
     with nullcontext() if order is None else order.as_built(network):
-        return _load(network, path, key, prefix)
+        return _load(network, path, key, prefix, check)
 
 
-def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
+def _load(
+    network: nn.Module, path: str | Path, key: str | None, prefix: str, check: Callable[[], None] | None
+) -> list[str]:
     expected = network.state_dict()
 
     # Read the weights, and map their names to the network's names.
@@ -176,11 +177,13 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
         outcome = load_first(path, before, _attempts(network, by_name, saved, prefix), is_complete)
         _check_values(path, before, outcome)
         _report_gaps(path, before, outcome)
+        if Architecture.of(network).is_same_as(header.get("architecture")):
+            _doubt_repeated_conversion(path, network, outcome)
+        if check:
+            check()
     except SupError:
         before.restore()
         raise
-    if Architecture.of(network).is_same_as(header.get("architecture")):
-        _doubt_repeated_conversion(path, network, outcome)
 
     if isinstance(network, ModuleNetwork):
         network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
@@ -514,7 +517,7 @@ def _check_values(path: str | Path, before: Initial, outcome: Outcome) -> None:
 
 
 def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Outcome) -> None:
-    """Warn if hooks have changed the values in a file that :func:`save_weights` has written for this network."""
+    """Report if hooks have changed the values in a file that :func:`save_weights` has written for this network."""
     state = network.state_dict() if outcome.converted else {}
     changed = []
     for name in outcome.converted:
@@ -526,7 +529,10 @@ def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Ou
     if changed:
         text = f"{path}: was saved from this network, but its load hooks change {len(changed)} entries again"
         report_failed_checks(
-            FailedCheck(f"{text}, {_in_short(changed)}; let the hooks convert only the weights of earlier versions")
+            FailedCheck(
+                f"{text}, {_in_short(changed)}; let the hooks convert only the weights of earlier versions",
+                is_strong=True,
+            )
         )
 
 

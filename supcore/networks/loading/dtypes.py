@@ -24,7 +24,7 @@ def cast(value: Tensor, dtype: torch.dtype) -> Tensor:
 def check_types(
     path: str | Path, weights: Mapping[str, Tensor], expected: Mapping[str, Tensor], parameters: Collection[str]
 ) -> None:
-    """Warn if the conversion to the types of the network changes more than the precision of the weights.
+    """Report if the conversion to the types of the network changes more than the precision of the weights.
 
     Args:
         path: the file, for messages.
@@ -33,7 +33,7 @@ def check_types(
         parameters: the names of the network's parameters.
 
     Raises:
-        SupError: the file contains NaN or infinite values for an integer entry.
+        SupError: the file contains NaN or infinite values for an integer entry, or integers for a real parameter.
     """
     not_finite = []
     changed = []
@@ -64,9 +64,8 @@ def check_types(
         report_failed_checks(FailedCheck(f"{text}; if that matters, save the weights in those data types"))
     if integers:
         text = f"{path}: {len(integers)} parameters are stored as integers, {example(integers)}"
-        report_failed_checks(
-            FailedCheck(f"{text}; if they are quantized, their scales are missing, so save them dequantized")
-        )
+        text += "; if they are quantized, their scales are missing, so save them dequantized"
+        report_failed_checks(FailedCheck(text, is_strong=True))
 
 
 def check_finite(path: str | Path, weights: Mapping[str, Any], buffers: Mapping[str, Tensor]) -> None:

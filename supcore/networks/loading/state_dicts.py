@@ -21,12 +21,15 @@ from supcore.networks.loading.entries import (
     is_tensor,
 )
 from supcore.networks.loading.non_tensor_entries import entries_in
+from supcore.networks.loading.verification import holds
 from supcore.networks.spec.advice import advice
 from supcore.utils.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.utils.files.tensors import is_safetensors, read_unchecked_tensors, read_unchecked_torch
 from supcore.utils.runtime.resume import is_checkpoint, read_checkpoint
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
+# The key for pretrained weights. Their authors' code loads `state_dict` or `model`, whatever else the file contains.
+USUAL_ENTRY = ""
 _MOST_LISTED = 8  # maximum number of entry names that a message lists
 
 
@@ -113,6 +116,8 @@ def read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, A
 # ---- selecting one of the state dicts in a file ----------------------------------------------------------------------
 def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[str, Any]) -> Candidate:
     """Select the state dict with the network's weights from the content of a PyTorch file."""
+    may_be_ambiguous = key is None
+    key = key or None
     candidates = find_candidates(path, content, key)
     if key is None:
         eligible = [each for each in candidates if _is_usual(each) and not each.is_mixed] or candidates
@@ -133,8 +138,11 @@ def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[s
     if len(best) > 1:
         names = _listed(each.name for each in best)
         raise SupError(f"{path}: contains several state dicts, {names}; choose one with key")
-    if key is None:
-        _warn_of_other_weights(path, best[0], candidates)
+    if may_be_ambiguous:
+        # Weights of another network, such as a discriminator, resemble neither the network nor the selected weights.
+        of_best = _Sizes(best[0].entries)
+        alike = [each for each in candidates if sizes.covers_most(each) or of_best.covers_most(each)]
+        _doubt_other_weights(path, best[0], alike)
     return best[0]
 
 
@@ -231,28 +239,32 @@ def _kinds_of_entries(entries: Mapping[str, Any]) -> Counter[tuple[str, tuple[in
     return kinds
 
 
-def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Sequence[Candidate]) -> None:
-    """Warn if a file contains additional weights of the same shapes, such as a moving average from training."""
+def _doubt_other_weights(path: str | Path, taken: Candidate, candidates: Sequence[Candidate]) -> None:
+    """Report a failed check if a file contains other weights for the network, such as a moving average."""
 
     def kernels(entries: Mapping[str, Any]) -> list[Tensor]:
         return [value for value in entries.values() if isinstance(value, Tensor) and value.dim() > 1]
 
-    shapes = {value.shape for value in kernels(taken.entries)}
-    addresses = {value.data_ptr() for value in kernels(taken.entries)}
+    by_shape: dict[tuple[int, ...], list[Tensor]] = {}
+    for value in kernels(taken.entries):
+        by_shape.setdefault(value.shape, []).append(value)
+
+    def is_other(value: Tensor) -> bool:
+        # A copy of the weights, such as a module in the hyperparameters, leaves nothing to choose.
+        return value.shape in by_shape and not any(holds(own, value) for own in by_shape[value.shape])
+
     differs: dict[int, bool] = {}
     others = []
     for candidate in candidates:
         if id(candidate.entries) not in differs:
-            # A module stored in the hyperparameters shares memory with the state dict, so it is not a second set.
-            distinct = [value for value in kernels(candidate.entries) if value.data_ptr() not in addresses]
-            differs[id(candidate.entries)] = any(value.shape in shapes for value in distinct)
+            differs[id(candidate.entries)] = candidate is not taken and any(map(is_other, kernels(candidate.entries)))
         if differs[id(candidate.entries)] and candidate.place:
             others.append(candidate)
     if others:
-        text = f"{path}: contains several sets of weights; using {sanitized(taken.name)}"
-        names = _listed(each.name for each in others)
-        remedy = advice(python="pass the argument key", command="pass --key", configuration="set key next to the file")
-        report_failed_checks(FailedCheck(f"{text}; to choose another, {remedy}: {names}"))
+        names = _listed(each.name for each in (taken, *others))
+        remedy = advice(python="the argument key", command="--key", configuration="key next to the file")
+        text = f"{path}: contains several sets of weights, {names}; choose one with {remedy}"
+        report_failed_checks(FailedCheck(text, is_strong=True))
 
 
 def _top_level_keys(content: Any) -> Iterable[Any]:

@@ -68,7 +68,6 @@ class OnnxNetwork(StereoNetwork):
         stated = {name: value for name, value in stated.items() if getattr(options, name) is None}
         may_be_open = options.image_size is None and self.file.inputs[-1].sides == (None, None)
         found = probe(self.file, replace(options, **stated), has_open_width=may_be_open)
-        self._foreign.open_ranges = found.open_ranges
         self._foreign.search_options = {"is_search": True}
         self.feeding = found.feeding
         self.reading = found.reading
@@ -119,10 +118,6 @@ class OnnxNetwork(StereoNetwork):
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
         """Return the smooth L1 loss over pixels with target > 0. An ONNX file does not contain its training loss."""
         return masked_smooth_l1(output.disparity, target, target > 0)
-
-    def _use_range(self, values: Any) -> None:
-        self.feeding = replace(self.feeding, values=values)
-        self.options = replace(self.options, values=values)
 
     def _exact(self, left: Tensor, right: Tensor) -> Tensor:
         """Predict one pair's 1×1×H×W disparity map, in pixels, with ONNX Runtime."""
@@ -245,9 +240,8 @@ class OnnxNetwork(StereoNetwork):
         if is_gray(self.file.inputs):
             del values["bgr"]
         by_user = [name for name in values if getattr(given, name) is not None]
-        guessed = {"bgr"} if last.kind == "uint8" else {"bgr", "values"}
         lines = [f"{given.path}: SHA-256 {self.file.sha256}", f"  takes: {sides}, {colors}, {layout}, {last.kind}"]
-        return "\n".join([*lines, *findings(values, by_user, guessed - set(stated), found)])
+        return "\n".join([*lines, *findings(values, by_user, {"bgr"} - set(stated), found)])
 
 
 @cache

@@ -1,5 +1,6 @@
 """Track whether the user works through Python, a command or a configuration, so that advice uses the right syntax."""
 
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -33,6 +34,21 @@ def overriding_advice() -> str:
         configuration="set the network's options in the configuration",
     )
     return f"to override, {remedy}"
+
+
+def setting_advice(name: str, value: object) -> str:
+    """Return advice on how to set a network option, in a form that the user can paste.
+
+    Examples:
+        >>> with entered_by("command"):
+        ...     setting_advice("values", "0..1")
+        'add --option values=0..1'
+    """
+    return advice(
+        python=f"pass {name}={value!r}",
+        command=f"add --option {name}={value if isinstance(value, str) else json.dumps(value)}",
+        configuration=f"give the network the options {{{name}: {json.dumps(value)}}}",
+    )
 
 
 def option_text(name: str, value: object = None) -> str:

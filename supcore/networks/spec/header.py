@@ -1,9 +1,7 @@
 """Read the network metadata in the header of a weights file, without importing PyTorch or safetensors."""
 
 import json
-import math
 import os
-from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -38,18 +36,3 @@ def read_header(path: Path) -> dict[str, Any]:
     except OSError:
         return {}
     return entries[0] if entries else {}
-
-
-def earlier_open_ranges(copies: Iterable[Path], open_ranges: Mapping[str, float]) -> Mapping[str, float]:
-    """Return the ``open_ranges`` of an earlier converted file if they equal the given ones up to rounding.
-
-    Otherwise, return the given ones. ``open_ranges`` maps candidate input ranges to their errors. The last digits of
-    these errors depend on the CPU, and must not change the file hash of identical weights.
-    """
-    for copy in copies:
-        earlier = read_header(copy).get("open_ranges", {})
-        if earlier.keys() != open_ranges.keys():
-            continue
-        if all(math.isclose(earlier[name], error, rel_tol=1e-3) for name, error in open_ranges.items()):
-            return dict(earlier)
-    return open_ranges

@@ -23,17 +23,15 @@ class KnownFile:
 
     Attributes:
         entry: the registry entry of the weights.
-        is_unpacked: whether supcore wrote the file for this entry. Otherwise, it is a user's own copy.
         is_certain: False if the file was recognized only by the name under which the weights were published.
     """
 
     entry: "WeightsEntry"
-    is_unpacked: bool
     is_certain: bool = True
 
     @property
     def finding(self) -> str:
-        """The middle of a warning message, such as "contains the pretrained weights NAME, which need"."""
+        """The middle of a message, such as "contains the pretrained weights NAME, which need"."""
         verb = "contains" if self.is_certain else "probably contains"
         return f"{verb} the pretrained weights {self.entry.label.rpartition('/')[2]}, which need"
 
@@ -69,18 +67,17 @@ def recognize(
     if not releases:
         return None
 
-    is_unpacked = by_name and path.suffix == _UNPACKED
     digest = sha256(path)
     for name, entry in releases.items():
         is_in_workflow = path.absolute().match(f"downloads/{architecture.name}/{name}{_UNPACKED}")
         has_its_name = by_name and (path.name == unpacked_name(architecture, name) or is_in_workflow)
         if digest.startswith(_hashes(entry)) or (has_its_name and not entry.sha256):
-            return KnownFile(entry, is_unpacked)
+            return KnownFile(entry)
 
     # supcore rewrites a teacher's checkpoint as safetensors, so only the tensors can identify it, not the file hash.
     for entry in releases.values():
         if entry.tensors and has_tensors and has_tensors(entry, path):
-            return KnownFile(entry, is_unpacked)
+            return KnownFile(entry)
     return _by_published_name(path, releases.values())
 
 
@@ -94,9 +91,9 @@ def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
             continue
         for name, entry in entries.items():
             if path.name == unpacked_name(architecture, name) and sha256(path).startswith(entry.sha256 or ""):
-                return KnownFile(entry, is_unpacked=True)
+                return KnownFile(entry)
             if entry.size in (None, path.stat().st_size) and sha256(path).startswith(_hashes(entry)):
-                return KnownFile(entry, is_unpacked=False)
+                return KnownFile(entry)
         known = _by_published_name(path, entries.values())
         if known:
             return known
@@ -130,7 +127,7 @@ def _by_published_name(path: Path, entries: Iterable["WeightsEntry"]) -> KnownFi
     for entry in entries:
         for origin in () if entry.sha256 else entry.origins:
             if ending.endswith(tuple(f"/{name}" for name in _published_names(origin))):
-                return KnownFile(entry, is_unpacked=False, is_certain=False)
+                return KnownFile(entry, is_certain=False)
     return None
 
 

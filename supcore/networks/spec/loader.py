@@ -22,10 +22,11 @@ from supcore.networks.loading.building import build_network
 from supcore.networks.loading.checkpoints import load_as_built
 from supcore.networks.loading.distilled import obtain_weights
 from supcore.networks.loading.finetuning_deltas import add_difference
+from supcore.networks.loading.state_dicts import USUAL_ENTRY
 from supcore.networks.spec.advice import advice, entered_by
 from supcore.networks.spec.known_files import unpacked_name
-from supcore.networks.spec.missing_options import has_tensors, lacking_options, warn_of_lacking_options
-from supcore.networks.spec.origin_and_options import origin_of, record_chosen_options, record_origin, with_arguments
+from supcore.networks.spec.missing_options import check_needed_options, has_tensors, lacking_options
+from supcore.networks.spec.origin_and_options import origin_of, record_chosen_options, with_arguments
 from supcore.networks.spec.resolution import SAVED_WITH, NetworkSpec, examined
 from supcore.networks.spec.stereo_match import check_match
 from supcore.networks.spec.weights import WeightsKind
@@ -39,7 +40,7 @@ Device = str | torch.device | None
 
 
 def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> StereoNetwork:
-    """Build a network in evaluation mode, load its weights, and report the warnings in ``spec``.
+    """Build a network in evaluation mode, load its weights, and report the failed checks in ``spec``.
 
     Args:
         spec: the description of the network.
@@ -172,27 +173,23 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
     weights = spec.weights
     if spec.architecture.runs_user_code:
         vars(network)["_taken_from_file"] = sorted(spec.saved.keys() - spec.given.keys())
-    load_as_built(network, path, weights.key, weights.prefix)
-    if weights.source is not WeightsKind.RESULT:
-        warn_of_lacking_options(network, path, exempt=spec.architecture)
     is_release = weights.source is WeightsKind.RELEASE
+    is_result = weights.source is WeightsKind.RESULT
+    check = None if is_result else partial(check_needed_options, network, path, exempt=spec.architecture)
+    load_as_built(network, path, USUAL_ENTRY if is_release else weights.key, weights.prefix, check)
     difference = spec.releases.entry(spec.architecture, weights).difference if is_release else None
     if difference:
         add_difference(network, path, difference.path, difference.sha256, difference.original_share)
 
-    # A user-specified input range is not a guess. Conversion jobs keep `open_ranges` so that their output is stable.
-    is_conversion = spec.is_planned and weights.source is not WeightsKind.RESULT
-    if "values" in spec.given and not is_conversion:
-        record_origin(network, origin_of(network), open_ranges={})
-
     # For conversion jobs and pretrained weights, the options were chosen before the file header could be read.
+    is_conversion = spec.is_planned and not is_result
     if not (is_conversion or is_release):
         return
     if spec.architecture.runs_user_code:
         check_conventions(network)
     overlooked = overlooked_options(network, spec)
     if overlooked:
-        report_failed_checks(spec.doubt_options(path, SAVED_WITH, overlooked, is_strong=is_conversion))
+        report_failed_checks(spec.doubt_options(path, SAVED_WITH, overlooked))
 
 
 def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -> None:

@@ -1,4 +1,4 @@
-"""Compare the options of an already built network with the options that its weights need, and warn of differences."""
+"""Compare the options of an already built network with the options that its weights need."""
 
 import json
 from collections.abc import Collection, Mapping
@@ -53,12 +53,12 @@ def lacking_options(network: StereoNetwork, needed: Mapping[str, Any], chosen: C
     return lacking
 
 
-def warn_of_lacking_options(network: nn.Module, path: Path, *, exempt: Architecture | None = None) -> None:
-    """Warn if a file needs options that the network, or a network within it, was not built with.
+def check_needed_options(network: nn.Module, path: Path, *, exempt: Architecture | None = None) -> None:
+    """Report a failed check if a file needs options that the network, or a network within it, was not built with.
 
     Args:
         network: the network into which the file was loaded.
-        path: the weights file. Only files that store their options or contain pretrained weights cause a warning.
+        path: the weights file. Only files that store their options or contain pretrained weights are checked.
         exempt: an architecture whose options the caller has compared already.
     """
     for part in network.modules():
@@ -70,9 +70,8 @@ def warn_of_lacking_options(network: nn.Module, path: Path, *, exempt: Architect
             finding, needed = _needed_options(architecture, path)
             lacking = lacking_options(part, needed, chosen_options(part))
             if lacking:
-                report_failed_checks(
-                    FailedCheck(f"{path}: {finding} {as_keywords(lacking)}; pass them when you build the network")
-                )
+                text = f"{path}: {finding} {as_keywords(lacking)}; pass them when you build the network"
+                report_failed_checks(FailedCheck(text, is_strong=True))
             if needed:
                 break
 

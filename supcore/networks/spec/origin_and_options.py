@@ -1,7 +1,7 @@
 """Metadata stored on a loaded network: the header of its weights file, and the options that the user has set."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -19,7 +19,6 @@ class WeightsOrigin:
         architecture: name of the network that the weights were saved from.
         options: options of that network.
         forward_arguments: arguments that the builder of a user's module specified for its ``forward``.
-        open_ranges: if the input range was guessed, each possible range with its error in pixels.
         seen_pairs: hashes of the stereo pairs that the weights were fine-tuned on.
         original_hash: hash of the weights before fine-tuning.
         original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
@@ -32,7 +31,6 @@ class WeightsOrigin:
     architecture: str | None = None
     options: Mapping[str, Any] | None = None
     forward_arguments: Mapping[str, Any] | None = None
-    open_ranges: Mapping[str, float] = field(default_factory=dict)
     seen_pairs: list[str] | None = None
     original_hash: str | None = None
     original_share: Any = None
@@ -61,7 +59,6 @@ class WeightsOrigin:
 _TYPES: dict[str, Any] = {
     "options": Mapping,
     "forward_arguments": Mapping,
-    "open_ranges": Mapping,
     "seen_pairs": list,
     "failed_share": int | float,
     "defense": str,

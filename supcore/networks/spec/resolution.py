@@ -1,4 +1,4 @@
-"""The description of a network: its architecture, its weights, its options and its warnings.
+"""The description of a network: its architecture, its weights, its options and its failed checks.
 
 :func:`resolve` collects what is known without opening the weights file, and :func:`examined` adds the file's metadata.
 """
@@ -25,7 +25,7 @@ from supcore.utils.validation.plausibility import FailedCheck
 
 Options = Mapping[str, Any]
 
-# Warnings have the form "PATH was saved with the options OPTIONS".
+# Failed checks have the form "PATH was saved with the options OPTIONS".
 SAVED_WITH = "was saved with the options"
 
 
@@ -44,9 +44,9 @@ class NetworkSpec:
         releases: the registry in which pretrained weights are looked up.
         as_published: whether pretrained weights run as in the paper's code, even where that code is wrong.
         is_planned: whether the options are part of workflow fingerprints. Options that are found in the weights file
-            later then only cause a warning, because applying them would invalidate finished results.
+            later are then refused, because the fingerprints would not describe the results.
         label: the network's name in a configuration, for messages.
-        doubts: the warnings to report when the network is loaded.
+        doubts: the failed checks to report when the network is loaded.
         corrections: a message that lists the options of pretrained weights that differ from the paper's code.
     """
 
@@ -69,8 +69,8 @@ class NetworkSpec:
         """The arguments for :func:`~supcore.networks.build_network`. Their precedence is defined only here."""
         return {**self.saved, **self.common, **self.needed, **self.given}
 
-    def doubt_options(self, path: Path, finding: str, options: Options, *, is_strong: bool = False) -> FailedCheck:
-        """Return a warning that a file needs options that the network lacks, in the syntax of the user's interface."""
+    def doubt_options(self, path: Path, finding: str, options: Options) -> FailedCheck:
+        """Return the failed check of a file that needs options, in the syntax of the user's interface."""
         texts = {name: json.dumps(value, sort_keys=True) for name, value in options.items()}
         as_yaml = ", ".join(f"{name}: {text}" for name, text in texts.items())
         as_words = ", ".join(f"{name}={text}" for name, text in texts.items())
@@ -80,7 +80,7 @@ class NetworkSpec:
             command=f"{as_words}; add --option",
             configuration=configuration,
         )
-        return FailedCheck(f"{path}: {finding} {configuration if self.is_planned else remedy}", is_strong)
+        return FailedCheck(f"{path}: {finding} {configuration if self.is_planned else remedy}", is_strong=True)
 
 
 def as_keywords(options: Options) -> str:
@@ -103,7 +103,7 @@ def resolve(architecture: Architecture, weights: Weights, given: Options, **deta
     spec = NetworkSpec(architecture, weights, given=given, **details)
     if weights.source is not WeightsKind.RELEASE:
         return spec
-    return _as_release(spec, KnownFile(spec.releases.entry(architecture, weights), is_unpacked=True))
+    return _as_release(spec, KnownFile(spec.releases.entry(architecture, weights)))
 
 
 def planned_spec(description: Options, weights: Weights, **details: Any) -> NetworkSpec:
@@ -139,7 +139,7 @@ def configured_spec(description: Options, config: Options, network: str, weights
 
 
 def examined(spec: NetworkSpec, has_tensors: HasTensors | None = None) -> NetworkSpec:
-    """Inspect a user's weights file, and return ``spec`` with the resulting options and warnings.
+    """Inspect a user's weights file, and return ``spec`` with the resulting options and failed checks.
 
     Args:
         spec: the description of the network. Its weights file, if any, must exist.
@@ -174,6 +174,23 @@ def plannable_options(architecture: Architecture, header: Options) -> dict[str, 
     return _differing(saved, default_options(architecture))
 
 
+def recognized_options(
+    architecture: Architecture, path: Path, releases: LazyRegistry, as_published: bool
+) -> dict[str, Any]:
+    """Return the non-default options of the pretrained weights in a file; {} unless it certainly contains any."""
+    if not path.is_file():  # reading a pipe would block
+        return {}
+    known = None
+    if architecture.is_onnx:
+        known = recognize_onnx(path, releases.registry)
+    elif architecture.is_built_in and "options" not in read_header(path):
+        known = recognize(path, architecture, releases.registry)
+    if known is None or not known.is_certain:
+        return {}
+    needed = known.entry.network_options(as_published=as_published)
+    return _differing(needed, default_options(architecture)) if architecture.is_built_in else needed
+
+
 def stated_network(name: str, path: Path) -> tuple[str, Any]:
     """Return the network name and the options that are stored for a weights file. The name defaults to ``name``."""
     header = read_header(path)
@@ -190,7 +207,7 @@ def stated_network(name: str, path: Path) -> tuple[str, Any]:
 
 
 def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Options]:
-    """Apply the options stored in a file, or warn about them in a workflow job. Return the new spec and the options."""
+    """Apply the options stored in a file, or check them in a workflow job. Return the new spec and the options."""
     architecture = spec.architecture
     name, saved = stated_network(architecture.name, path)
     if not architecture.is_same_as(name):
@@ -199,10 +216,9 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
             return spec, {}  # the weights belong to a network inside this one, which has options of its own
         saved = None
     if not isinstance(saved, dict):
-        problem = f"{path}: contains weights of {sanitized(name)}, not of {architecture.name}; check the network's name"
-        if not spec.is_planned:
-            raise SupError(problem)
-        return _with_doubt(spec, FailedCheck(problem)), {}  # the workflow accepts any weights that fit the network
+        raise SupError(
+            f"{path}: contains weights of {sanitized(name)}, not of {architecture.name}; check the network's name"
+        )
 
     for option, value in with_arguments(saved).items():
         if PLACEHOLDER.search(json.dumps(value)) and option not in with_arguments(spec.options):
@@ -217,10 +233,10 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
 
 
 def _with_known_file(spec: NetworkSpec, path: Path, known: KnownFile | None) -> NetworkSpec:
-    """Apply the registered options of pretrained weights if supcore generated the file; otherwise only warn."""
+    """Apply the registered options of pretrained weights that are recognized with certainty; else require them."""
     if known is None:
         return spec
-    if known.is_unpacked and not spec.is_planned:
+    if known.is_certain and not spec.is_planned:
         return _as_release(spec, known)
     return _doubting(spec, path, known.finding, _as_release(spec, known).needed)
 
@@ -237,15 +253,13 @@ def _as_release(spec: NetworkSpec, known: KnownFile) -> NetworkSpec:
 
 
 def _doubting(spec: NetworkSpec, path: Path, finding: str, needed: Options) -> NetworkSpec:
-    """Add a warning if the network lacks some options, unless the user has chosen other values for them."""
+    """Add a failed check if the network lacks some options, unless the user has chosen other values for them."""
     unset = {name: value for name, value in needed.items() if name not in spec.given and name not in spec.common}
     defaults = default_options(spec.architecture) if spec.architecture.is_built_in else dict.fromkeys(unset)
     lacking = _differing(unset, defaults | spec.options)
-    return _with_doubt(spec, spec.doubt_options(path, finding, lacking)) if lacking else spec
-
-
-def _with_doubt(spec: NetworkSpec, failed_check: FailedCheck) -> NetworkSpec:
-    return replace(spec, doubts=(*spec.doubts, failed_check))
+    if not lacking:
+        return spec
+    return replace(spec, doubts=(*spec.doubts, spec.doubt_options(path, finding, lacking)))
 
 
 def default_options(architecture: Architecture) -> dict[str, Any]:

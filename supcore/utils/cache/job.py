@@ -49,6 +49,7 @@ class Work:
         self._log = log
         self._has_order = order is not None
         self.order = order or Order()
+        result.count_script(self.order.script)
         self._archive = ResultArchive(result)
         self._stored = [Copy(Path(folder), places, is_foreign=True) for folder, places in self.order.stored]
         self._hash_cache = HashCache()

@@ -23,6 +23,7 @@ class Order:
         settings_count: False if the user has asked to compare only files.
         forced_by: an identifier of the run if the user has forced the job; otherwise empty.
         stored: the folder and the file paths of each copy in a stored run that the job may reuse.
+        script: the hash of a user's script, which only the scheduler can locate; empty for other jobs.
     """
 
     inputs: dict[str, str | None] = field(default_factory=dict)
@@ -32,6 +33,7 @@ class Order:
     settings_count: bool = True
     forced_by: str = ""
     stored: list[tuple[str, dict[str, str]]] = field(default_factory=list)
+    script: str = ""
 
 
 def give_order(result: str, order: Order) -> None:

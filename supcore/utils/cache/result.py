@@ -20,6 +20,7 @@ from supcore.utils.files import read_json, write_json
 
 # Params that specify where a job reads and stores files. All others affect its result, checkpoints and cached values.
 PLACES = ("places", "checkpoint", "checkpoint_every", "clean", "kept", "command")
+SCRIPT = "hash of the script"  # the name of a setting, which no param can have
 UNLISTED = "cannot be listed"  # replaces the hash of a listing whose files cannot be enumerated
 
 
@@ -77,6 +78,11 @@ class Result:
         self.name = next(paths[0] for paths in outputs.values() if paths)
         hidden = Path(self.name).with_name(f".{Path(self.name).name}.json")
         self.record_file = Path(outputs["provenance"][0]) if self.has_provenance else hidden
+
+    def count_script(self, digest: str) -> None:
+        """Include the hash of a user's script in the fingerprint, unless it is empty."""
+        if digest:
+            self.params[SCRIPT] = digest
 
     @property
     def files(self) -> list[str]:

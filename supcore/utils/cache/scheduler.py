@@ -15,7 +15,7 @@ from supcore.utils.cache.graph import Job, JobNode, nodes_to_run
 from supcore.utils.cache.messages import Order, give_order, receipt_of
 from supcore.utils.cache.record import hashes_by_path
 from supcore.utils.cache.restore import Copy, CopyError, ResultArchive, StoredRuns, in_stored_runs
-from supcore.utils.cache.result import Result
+from supcore.utils.cache.result import SCRIPT, Result
 from supcore.utils.cache.stale_reasons import Change
 from supcore.utils.cache.staleness import Mode, StalenessChecker
 
@@ -110,6 +110,7 @@ class Run:
             settings_count=self.checker.settings_count,
             forced_by=self._name if node.is_asked_for else "",
             stored=[(str(copy.folder), dict(copy.places)) for copy in node.stored],
+            script=result.params.get(SCRIPT, ""),
         )
         give_order(result.name, order)
 

@@ -1,4 +1,4 @@
-"""Detect SUPs that would be selected on the same pairs on which results are reported.
+"""Detect SUPs that would be optimized or selected on the same pairs on which results are reported.
 
 With ``multistart`` or ``second_start``, the validation pairs select among several initializations, so they must not
 come from a reported split. This check reads only the configuration. ``overlap.csv`` compares the images, and so also
@@ -6,9 +6,10 @@ finds copies.
 """
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
+from supcore.utils.validation.plausibility import FailedCheck
 from supcore.workflow.planning.plan import Plan
 
 # The keys of a dataset that determine which pairs its splits are taken from.
@@ -53,7 +54,7 @@ def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
         source = plan.source(name)
         if not source.second_start and not source._always_selects:
             continue
-        reported = _reporting_split(plan, **source.validation)
+        reported = _reporting_split(plan, plan.config["evaluation"]["datasets"], **source.validation)
         if reported:
             own = f".sources.{name}" if "validation" in plan.own_keys[name] else ""
             setting = "second_start" if source.second_start else source.attack["step_rule"]
@@ -61,11 +62,28 @@ def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
     return conflicts
 
 
-def _reporting_split(plan: Plan, dataset: str, split: str) -> str | None:
-    """Return the first evaluated split that is known to overlap the given split, as ``dataset/split``, or None."""
+def training_conflicts(plan: Plan, tested: Mapping[str, Collection[str]]) -> list[FailedCheck]:
+    """Return a failed check if a source optimizes SUPs on reported pairs. ``tested`` lists each source's datasets."""
+    for name in plan.sources:
+        source = plan.source(name)
+        reported = _reporting_split(plan, tested.get(name, ()), **source.training) if source.sees_pairs else None
+        if reported:
+            own = f".sources.{name}" if "training" in plan.own_keys[name] else ""
+            text = (
+                f"config key sups{own}.training: SUPs are optimized on these pairs, but they are also in the reported "
+                f"split {reported}; divide the pairs into two splits, such as ':20' and '20:'"
+            )
+            return [FailedCheck(text, is_strong=True)]
+    return []
+
+
+def _reporting_split(plan: Plan, evaluated: Collection[str], dataset: str, split: str) -> str | None:
+    """Return the first split of the ``evaluated`` datasets that overlaps the given one, as ``dataset/split``."""
     datasets = plan.config["datasets"]
     entry = datasets[dataset]
     for name, evaluation in plan.config["evaluation"]["datasets"].items():
+        if name not in evaluated:
+            continue
         is_same_split = (name, evaluation["split"]) == (dataset, split)
         is_same_place = name in plan.datasets_on_disk and all(datasets[name].get(k) == entry.get(k) for k in _PLACE)
         frames = datasets[name]["splits"][evaluation["split"]]

@@ -15,10 +15,13 @@ from supcore.utils.cache.graph import JobNode
 from supcore.utils.cache.restore import ResultArchive
 from supcore.utils.cache.result import Result
 from supcore.utils.cache.scheduler import Run
+from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.imports.source_files import digest, own_sources
 from supcore.workflow.fingerprints.kinds import result_of
 from supcore.workflow.kinds.unverified_weights import unverified_warning
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
 
+_SCRIPTS = "workflow_scripts"
 _MOST_NAMED = 4  # the maximum number of differences that a warning lists per rule
 
 
@@ -66,7 +69,9 @@ class Planner:
         for job in jobs:
             node = self._node(job)
             if node is None or node.job.inputs != job.inputs:
-                new_nodes.append(run.add(job, result_of(job.rule_name, job.wildcards, *job.named_lists())))
+                result = result_of(job.rule_name, job.wildcards, *job.named_lists())
+                result.count_script(_script_hash(job))
+                new_nodes.append(run.add(job, result))
         if self._call.options.deletes_outputs:
             while new_nodes:
                 run.forget(new_nodes.pop(0))
@@ -186,6 +191,21 @@ class Planner:
     def _finish(self, node: JobNode) -> None:
         if not self._call.only_submits:
             self._run.finish(node)
+
+
+def _script_hash(job: PlannedJob) -> str:
+    """Hash the script of a user's rule and the user's files that it imports, except for declared inputs.
+
+    The result is empty if no file remains, and for the library's scripts, whose changes have stage versions.
+    """
+    if job.script is None:
+        return ""
+    is_of_library = job.script.parent.name == _SCRIPTS and (SHIPPED / _SCRIPTS / job.script.name).is_file()
+    if is_of_library or not job.script.is_file():
+        return ""
+    files = own_sources(f"{job.script}:") if job.script.suffix == ".py" else set()
+    undeclared = (files | {job.script.resolve()}) - {Path(path).resolve() for path in job.inputs}
+    return digest(undeclared) if undeclared else ""
 
 
 def _stored_folder(node: JobNode) -> Path:

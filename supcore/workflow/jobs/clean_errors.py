@@ -4,6 +4,7 @@ The comparison reveals wrong weights before hours are spent on attacking them. I
 rule's params, so that it does not affect the fingerprint.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -57,6 +58,8 @@ class CleanEvaluation:
         """
         d1 = float(records["d1"].mean())
         epe = float(records["epe"].mean())
+        if math.isnan(d1):
+            return f"{len(self.left_images)} clean pairs without ground truth", None
         published_d1, published_epe = self._published()
         d1_text = f"D1 {d1:.2f} %"
         if published_d1 is not None:

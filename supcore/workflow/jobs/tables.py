@@ -20,6 +20,7 @@ from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.provenance import mixed_backends, operator_backends
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.planning.paper import published_folder
+from supcore.workflow.planning.plan import Plan
 
 
 # ---- inputs ----------------------------------------------------------------------------------------------------------
@@ -62,6 +63,20 @@ def read_image_errors(snakemake: Any) -> pd.DataFrame:
         return image_errors(transfer, None, rows, {})
     corruptions = usable(read_records(files.corruptions, ["corruption", "severity"]))
     return image_errors(transfer, corruptions, rows, published_conditions())
+
+
+def with_detected_sequences(snakemake: Any, sequences: Sequence[str]) -> list[str]:
+    """Add the datasets whose frames ``index_dataset`` has recognized as a video, unless they set ``sequence``."""
+    plan = Plan(snakemake.config)
+    detected = []
+    for dataset in plan.evaluated:
+        if dataset in sequences or "sequence" in plan.config["datasets"][dataset]:
+            continue
+        split = plan.config["evaluation"]["datasets"][dataset]["split"]
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            if read_json(f"{plan._shared}/manifests/{dataset}/{split}.json")["settings"]["is_sequence"]:
+                detected.append(dataset)
+    return [*sequences, *detected]
 
 
 def remove_intervals(table: pd.DataFrame, sequences: Sequence[str]) -> None:

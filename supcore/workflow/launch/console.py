@@ -26,7 +26,8 @@ _PROGRESS = re.compile(r"(?:step|pair) (?P<done>\d+)(?: of \d+)?")
 _ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)| in the continuation")
 # Matches the validation metrics that `validation_note` in workflow_scripts/train_sup.py writes to the log.
 _VALIDATION = re.compile(
-    r"D1 vs ground truth (?P<truth>\S+) %, vs clean (?P<clean>\S+) %(?:, within 3 px of the target (?P<target>\S+) %)?"
+    r"D1 (?:vs ground truth (?P<truth>\S+) %, )?vs clean (?P<clean>\S+) %"
+    r"(?:, within 3 px of the target (?P<target>\S+) %)?"
 )
 
 
@@ -154,6 +155,6 @@ def _main_error(validation: re.Match[str]) -> str:
     """Format the main metric of a validation log line: the percentage on target, or D1."""
     if validation["target"]:
         return f"{float(validation['target']):.1f} % on target"
-    if validation["truth"] == "nan":
+    if validation["truth"] is None:
         return f"D1 {float(validation['clean']):.1f} % against the clean prediction"
     return f"D1 {float(validation['truth']):.1f} %"

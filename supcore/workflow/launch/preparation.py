@@ -6,13 +6,15 @@ Parsing the workflow must not write or delete files. The Snakefile therefore onl
 
 import os
 import shutil
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from supcore.errors import SupError
 from supcore.networks.spec.resolution import configured_spec, examined
+from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 from supcore.workflow.checks.gpu import gpu_problem
-from supcore.workflow.checks.selection_leakage import selection_conflicts
+from supcore.workflow.checks.selection_leakage import selection_conflicts, training_conflicts
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
 from supcore.workflow.kinds.evaluations import FORGOTTEN
@@ -58,9 +60,12 @@ class Preparation:
         self._clean_first = CleanFirst(call, self._plan)  # provides input functions for the rules
 
     def before_planning(self) -> None:
-        """Warn about configuration problems and apply resource settings, before any result is checked for staleness."""
+        """Report configuration problems and apply resource settings, before any result is checked for staleness."""
         self._fetching.warn_of_missing_files()
-        self._warn_of_missing_options()
+        try:
+            self._check_weights_files()
+        except SupError as error:
+            raise workflow_error(error) from None
         for warning in dict.fromkeys(each.as_warning() for each in selection_conflicts(self._plan).values()):
             LOGGER.warning(f"Warning: {warning}")
         for unfinished in unusable_checkpoints(self._shared):
@@ -82,6 +87,7 @@ class Preparation:
         self._check_selection(jobs)
         self._check_gpu(jobs)
         try:
+            self._check_training_pairs(jobs)
             self._keep_earlier_tables(jobs)
             self._planner.protect(jobs)
         except SupError as error:
@@ -128,6 +134,15 @@ class Preparation:
         for source, problem in selection_conflicts(self._plan).items():
             if source in optimized:
                 raise workflow_error(problem.as_error())
+
+    def _check_training_pairs(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if SUPs would be tested on the pairs that they are optimized on."""
+        tested = defaultdict(set)
+        for job in jobs:
+            if kind_of(job) == "errors by SUP":
+                for source, *_ in job.named_lists()[0].get("perturbations", ()):
+                    tested[source].add(job.wildcards["dataset"])
+        self._report(*training_conflicts(self._plan, tested))
 
     def _check_gpu(self, jobs: Sequence[PlannedJob]) -> None:
         """Stop if local jobs need a GPU that is not usable. In a dry run or with ``--keep-going``, only warn."""
@@ -178,20 +193,21 @@ class Preparation:
         if lines or not self._call.makes_results:
             LOGGER.info("\n".join(lines) or "No finished result is stale.", extra={"reasons_of_jobs": reasons})
 
-    def _warn_of_missing_options(self) -> None:
-        """Warn if a user's weights file needs options that the configuration lacks.
+    def _check_weights_files(self) -> None:
+        """Stop if a user's weights file is for another network, or needs options that the configuration lacks.
 
-        The job that converts the file warns, too, but it runs only once, and never in a dry run.
+        The job that converts the file checks this, too, but it runs only once, and never in a dry run.
         """
         for network, weights in self._plan.used_weights:
-            if self._call.makes_results and not Path(f"{self._shared}/weights/{network}/{weights}.json").exists():
-                continue
             spec = configured_spec(self._plan.built(network, weights), self._plan.config, network, weights)
             path = spec.weights.path
             if path is None or not os.path.isfile(path) or not os.access(path, os.R_OK):  # noqa: PTH113, never raises
                 continue  # not a user's file, or an unreadable file that other checks report
-            for doubt in examined(spec).doubts:
-                LOGGER.warning(doubt.text)
+            self._report(*examined(spec).doubts)
+
+    def _report(self, *failed_checks: FailedCheck) -> None:
+        with noting_doubts(self._plan.config.get("despite_doubts", False), LOGGER.warning):
+            report_failed_checks(*failed_checks)
 
     def _tell_of_duration(self, jobs: Sequence[PlannedJob]) -> None:
         """Log the estimated run time of local jobs, if an estimate is available."""

@@ -17,7 +17,8 @@ from supcore.networks.registry import (
 )
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.header import read_header
-from supcore.networks.spec.resolution import plannable_options
+from supcore.networks.spec.resolution import plannable_options, recognized_options
+from supcore.networks.spec.weights import LazyRegistry
 from supcore.utils.files import read_json, sha256
 from supcore.utils.files.package_files import resolve_path
 
@@ -82,15 +83,21 @@ def declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | 
 
 
 @_cached_in_folder
-def saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
-    """Read the non-default options of a built-in network from the header of its weights file.
+def saved_options(architecture: str, path: str, record: str, registry: str, as_published: bool) -> dict[str, Any]:
+    """Return the non-default options that a weights file stores, or that it needs as a copy of pretrained weights.
 
-    If the file is missing, the options are read from ``record``, the metadata file of the converted weights.
+    Args:
+        architecture: the network that the file is loaded into.
+        path: the weights file, or an ONNX file.
+        record: the metadata file of the converted weights, which provides the options if the file is missing.
+        registry: the path of the weights registry.
+        as_published: whether pretrained weights run as in the paper's code.
     """
     file = Path(resolve_path(path))
     try:
         if file.exists():
-            return plannable_options(Architecture(architecture), read_header(file))
+            stored = plannable_options(Architecture(architecture), read_header(file))
+            return stored or recognized_options(Architecture(architecture), file, LazyRegistry(registry), as_published)
         settings = read_json(record)["settings"]
         return plannable_options(Architecture(architecture), settings.get("saved_with", settings["params"]["network"]))
     except (OSError, ValueError, KeyError, TypeError, AttributeError):

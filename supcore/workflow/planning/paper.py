@@ -186,8 +186,13 @@ def _repeated_weights(plan: Plan) -> list[str]:
 
 
 def sequence_datasets(plan: Plan) -> list[str]:
-    """Return the evaluated datasets whose pairs are frames of a single video sequence."""
-    return [dataset for dataset in plan.evaluated if plan.config["datasets"][dataset].get("sequence")]
+    """Return the evaluated datasets that are frames of a video according to their key ``sequence`` or their layout."""
+    sequences = []
+    for dataset in plan.evaluated:
+        entry = plan.config["datasets"][dataset]
+        if entry.get("sequence", entry["layout"] in ("kitti_raw", "driving_stereo")):
+            sequences.append(dataset)
+    return sequences
 
 
 def _fitted(plan: Plan) -> dict[str, list[str]]:

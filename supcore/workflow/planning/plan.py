@@ -122,7 +122,7 @@ class Plan:
 
         The options are merged in this order, with later values taking precedence:
 
-        1. the options saved in a ``bundled`` weights file, and then the network's configured options;
+        1. the options that a user's file stores or is known to need, and then the network's configured options;
         2. for pretrained weights, the registry's options, such as ``align_corners``, which depend on the mode; for
            weights that are initialized from other weights, the options of the initial weights;
         3. the options of the weights in the configuration.
@@ -131,10 +131,15 @@ class Plan:
         weights_entry = entry["weights"][weights]
         start = self.start(network, weights)
         saved = {}
-        if "bundled" in weights_entry:
+        as_published = self._architecture(network).runs_as_published(self.config.get("mode"))
+        is_own_onnx = self._architecture(network).is_onnx and not self._released_onnx(network)
+        file = self.architecture(network) if is_own_onnx else weights_entry.get("bundled")
+        if file:
             records = [f"{folder}/weights/{network}/{weights}.json" for folder in (self._shared, *self._stored_runs)]
             record = next(filter(os.path.exists, records), records[0])
-            saved = saved_options(self.architecture(network), weights_entry["bundled"], record)
+            saved = saved_options(
+                self.architecture(network), file, record, self.config["weights_registry"], as_published
+            )
         spec = resolve(
             self._architecture(network),
             configured_weights(weights_entry),
@@ -143,7 +148,7 @@ class Plan:
             common=entry.get("options", {}),
             needed={} if start is None else self.network_options(*start),
             releases=self._releases,
-            as_published=self._architecture(network).runs_as_published(self.config.get("mode")),
+            as_published=as_published,
         )
         return spec.options
 

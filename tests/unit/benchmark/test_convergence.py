@@ -7,11 +7,11 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation
-from supcore.attack.sup.seen_pairs import pixel_hash
 from supcore.benchmark import attacks, benchmark, continued_attack, fold_attacks, pool, stored_proofs, universal
 from supcore.benchmark import pairs as benchmark_pairs
 from supcore.benchmark.runner import weights_hash
 from supcore.data.dataset import StereoPair
+from supcore.evaluation.pair_hashes import pixel_hash
 from supcore.utils.files import write_json
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.toy_network import Toy

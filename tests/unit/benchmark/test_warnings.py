@@ -1,18 +1,15 @@
 """A whole run gives each warning to a small network that deserves it. For `no gradient`, see test_verdict.py."""
 
 import pytest
-import torch
 import torch.nn.functional as F
-from torch import nn
 
-from supcore import accelerate, load_pretrained
+from supcore import accelerate
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.benchmark import attacks, benchmark, pool
 from supcore.networks import load_weights, save_weights
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.benchmark import defenses
 from tests.unit.benchmark.test_runner import held_out
-from tests.unit.networks.onnx.test_network import match
 
 pytestmark = pytest.mark.thorough
 PAIRS = held_out((64, 128))
@@ -25,14 +22,6 @@ class Cliffs(defenses.Stairs):
 class HiddenBlur(defenses.Plain):
     def defend(self, image):
         return image + (F.avg_pool2d(image, (5, 1), 1, (2, 0), count_include_pad=False) - image).detach()
-
-
-class AnyRange(nn.Module):
-    """Is about equally accurate for all ranges of values. But for 0..255, some rows pass the threshold of D1."""
-
-    def forward(self, left, right):
-        is_biased = (torch.arange(left.shape[2]) % 8 == 0).view(-1, 1)
-        return match(left, right) + is_biased * (2.9 + 0.2 * (left.max() > 50))
 
 
 @pytest.fixture(autouse=True)
@@ -79,8 +68,3 @@ def test_weights_that_were_tuned_on_the_tested_pairs_get_their_warning(toy_netwo
     save_weights(toy_network, tmp_path / "tuned.safetensors", tuning_header(toy_network, PAIRS.samples))
     load_weights(toy_network, tmp_path / "tuned.safetensors")
     assert "has seen the pairs" in warnings_for(toy_network)
-
-
-@pytest.mark.promise
-def test_a_range_of_values_that_only_a_guess_decides_gets_its_warning():
-    assert "guessed range" in warnings_for(load_pretrained(f"{__name__}:AnyRange", bgr=False, output=0, factor=1))

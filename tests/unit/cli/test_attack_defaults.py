@@ -4,11 +4,11 @@ import pytest
 
 from supcore.attack.options import SupOptions
 from supcore.attack.sup.optimization import optimize_sup
-from supcore.attack.sup.seen_pairs import pair_hash
 from supcore.cli.common.options import chosen_network
 from supcore.data import find_pairs
 from supcore.data.dataset import StereoDataset, cropped
 from supcore.data.image_io import read_image, write_image
+from supcore.evaluation.pair_hashes import pair_hash
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files.tensors import read_tensors
 from tests.unit.cli.command import STREETS, TOY, supcore

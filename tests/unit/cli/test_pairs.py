@@ -54,7 +54,15 @@ def test_the_same_options_give_the_same_bytes_and_others_another_sup(tmp_path):
 
 def test_evaluate_compares_the_sup_with_both_controls(sup, tmp_path):
     shown = supcore(
-        "evaluate", *DEMO, "--sup", sup, *PAIRS, "--disparity", STREETS / "disparity", "-o", tmp_path / "e.csv"
+        "evaluate",
+        *DEMO,
+        "--sup",
+        sup,
+        *HELD_OUT,
+        "--disparity",
+        STREETS / "held_out/disparity",
+        "-o",
+        tmp_path / "e.csv",
     )
     rows = [line.rsplit(maxsplit=4) for line in shown.splitlines()[3:]]
     assert [row[0] for row in rows] == ["clean images", "random noise", "SUP"]
@@ -62,25 +70,26 @@ def test_evaluate_compares_the_sup_with_both_controls(sup, tmp_path):
     clean, noise, attacked = (float(row[3]) for row in rows)
     assert clean <= noise < attacked
     records = pd.read_csv(tmp_path / "e.csv")
-    assert len(records) == 4 * (1 + 2 + 2)
+    assert len(records) == 2 * (1 + 2 + 2)
     means = records[records["reference"] == "ground_truth"].groupby("source")["d1"].mean()
     assert means.round(2).to_dict() == {"none": clean, "noise": noise, "sup": attacked}
 
 
 def test_without_ground_truth_errors_are_against_the_clean_prediction(sup):
-    shown = supcore("evaluate", *DEMO, "--sup", sup, *PAIR, "--metric", "bad2")
+    shown = supcore("evaluate", *DEMO, "--sup", sup, *HELD_OUT, "--metric", "bad2")
     assert "bad2 (%)" in shown
     assert "clean prediction" in shown
     assert "ground truth" not in shown
 
 
-def test_evaluate_warns_of_pairs_that_the_sup_was_made_on(sup, tmp_path, caplog):
+def test_evaluate_leaves_out_pairs_that_the_sup_was_made_on(sup, tmp_path, caplog):
     """Two steps saw two of the four pairs, which have other names now."""
     for side in ("left", "right"):
         for file in (STREETS / side).iterdir():
             write_image(tmp_path / side / f"copy_{file.stem}.bmp", read_image(file))
-    supcore("evaluate", *TOY, "--sup", sup, "--left", tmp_path / "left", "--right", tmp_path / "right")
-    assert f"{sup}: was optimized on 2 of these 4 pairs" in caplog.text
+    shown = supcore("evaluate", *TOY, "--sup", sup, "--left", tmp_path / "left", "--right", tmp_path / "right")
+    assert ", 2 pairs, " in shown
+    assert "was optimized on 2 of these 4 pairs, which are left out" in caplog.text
     caplog.clear()
     supcore("evaluate", *TOY, "--sup", sup, *HELD_OUT)
     assert "was optimized on" not in caplog.text

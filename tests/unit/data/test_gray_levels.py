@@ -8,12 +8,12 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation
-from supcore.attack.sup.seen_pairs import pair_hash, pixel_hash
 from supcore.data import StereoDataset, StereoSample, find_pairs, read_image, read_manifest, read_pair, write_manifest
 from supcore.data.dataset import pairs_digest
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.overlap import shared_images
 from supcore.errors import SupError
+from supcore.evaluation.pair_hashes import pair_hash, pixel_hash
 from supcore.utils.files import write_json
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.cli.command import STREETS, TOY, refused, run, supcore
@@ -56,7 +56,7 @@ def write_pair(folder, store, name="0.png", *, is_gray=True):
 
 
 def doubts_of(function, *arguments, **options):
-    with noting_doubts() as doubts:
+    with noting_doubts(despite_doubts=True) as doubts:
         function(*arguments, **options)
     return doubts
 
@@ -139,9 +139,13 @@ def test_the_advice_is_for_all_pairs_of_a_drifting_camera(tmp_path):
     assert "no --value-range suits all images" in warning
 
 
-def test_a_data_set_warns_once(tmp_path, caplog):
+def test_a_data_set_refuses_every_time_and_warns_once(tmp_path, caplog):
     pairs = StereoDataset([StereoSample(*map(str, write_pair(tmp_path, band)))] * 2)
-    _ = pairs[0], pairs[1]
+    for index in (0, 1):
+        with pytest.raises(SupError, match="gray levels"):
+            pairs[index]
+    with noting_doubts(despite_doubts=True):
+        _ = pairs[0], pairs[1]
     assert caplog.text.count("gray levels") == 1
 
 
@@ -156,7 +160,7 @@ def test_jobs_do_not_repeat_the_warning_of_their_manifest(tmp_path):
 def test_a_cache_of_another_range_is_not_taken(tmp_path):
     left, right = map(str, write_pair(tmp_path, band))
     digests = set()
-    write_cache([StereoSample(left, right)], (32, 64), tmp_path / "cache")
+    doubts_of(write_cache, [StereoSample(left, right)], (32, 64), tmp_path / "cache")
     for value_range in ("", "51241:52181", "51000:52181"):
         write_manifest(tmp_path / "pairs.csv", [{"left": left, "right": right, "value_range": value_range}])
         samples = read_manifest(tmp_path / "pairs.csv")
@@ -177,7 +181,7 @@ def test_images_are_told_apart_without_their_range(tmp_path, store):
     assert shared_images([other, same], [first]) == [copy]
 
 
-def test_a_thermal_video_is_cut_with_its_range(tmp_path, caplog):
+def test_a_thermal_video_is_cut_with_its_range(tmp_path):
     frame = np.hstack(VIEWS)[..., 1]
     for name, stored, depth in (("deep.mkv", band(frame), cv2.CV_16U), ("plain.mkv", frame, cv2.CV_8U)):
         options = [cv2.VIDEOWRITER_PROP_DEPTH, depth, cv2.VIDEOWRITER_PROP_IS_COLOR, 0]
@@ -186,8 +190,7 @@ def test_a_thermal_video_is_cut_with_its_range(tmp_path, caplog):
         video.write(np.ascontiguousarray(stored))
         video.release()
     named = ("--value-range", "51241:52181")
-    supcore("cut", tmp_path / "deep.mkv", "-o", tmp_path / "poor")
-    assert "gray levels" in caplog.text
+    assert "gray levels" in refused("cut", tmp_path / "deep.mkv", "-o", tmp_path / "poor")
     supcore("cut", tmp_path / "deep.mkv", *named, "-o", tmp_path / "pairs")
     assert np.array_equal(read_image(tmp_path / "pairs/right/000000.png")[..., 1], VIEWS[1][..., 1])
     assert "is decoded in 8 bits" in refused("cut", tmp_path / "plain.mkv", *named, "-o", tmp_path / "refused")
@@ -211,7 +214,8 @@ def test_commands_read_a_band_like_the_same_pair_in_8_bits(tmp_path):
     assert supcore(*evaluate, *folders("deep"), *named) == expected
     dataset = ("--dataset", "pairs", "--root", tmp_path / "deep", "--image-size", "stored")
     assert supcore(*evaluate, *dataset, *named) == expected
-    supcore(*evaluate, *folders("deep"), "-o", tmp_path / "errors.csv")
+    assert "--value-range" in refused(*evaluate, *folders("deep"))
+    supcore(*evaluate, *folders("deep"), "--despite-doubts", "-o", tmp_path / "errors.csv")
     assert "gray levels" in (tmp_path / "errors.csv").read_text()
     assert "write 51200:52200" in run(*evaluate, *folders("deep"), "--value-range", "9:1").stderr
 

@@ -83,7 +83,7 @@ def test_pairs_are_cropped_to_whole_tiles(tmp_path):
         whole_tiles(samples, (4, 20))
 
 
-def test_a_thumbnail_that_decides_the_size_is_named(tmp_path, caplog):
+def test_a_thumbnail_that_would_decide_the_size_is_refused(tmp_path, caplog):
     for view in ("left", "right"):
         write(tmp_path / view / "a.png", 60, 40)
         write(tmp_path / view / "b.png", 50, 45)
@@ -91,9 +91,8 @@ def test_a_thumbnail_that_decides_the_size_is_named(tmp_path, caplog):
     assert not caplog.messages
     for view in ("left", "right"):
         write(tmp_path / view / "thumb.png", 16, 12)
-    assert whole_tiles(find_pairs(tmp_path / "left", tmp_path / "right"), (1, 1)) != (40, 50)
-    (line,) = caplog.messages
-    assert "thumb.png: is " in line
+    with pytest.raises(SupError, match=r"thumb\.png: is 12x16 px, to which all pairs are cropped"):
+        whole_tiles(find_pairs(tmp_path / "left", tmp_path / "right"), (1, 1))
 
 
 def lefts(pairs, root):
@@ -358,7 +357,7 @@ def test_frames_with_both_views_are_cut_in_the_middle(source, tmp_path):
         video.write(frame[..., ::-1].copy())
     video.release()
     cut = tmp_path / "cut"
-    assert cut_frames(tmp_path / source, cut) == (2 if source.endswith("avi") else 3)
+    assert cut_frames(tmp_path / source, cut, views="left-right") == (2 if source.endswith("avi") else 3)
     pairs = find_pairs(cut / "left", cut / "right")
     for number, pair in enumerate(pairs):
         expected = frames[number * 2 if len(pairs) == 2 else number]

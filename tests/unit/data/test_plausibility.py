@@ -5,10 +5,12 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from supcore.data import find_pairs, read_disparity, read_image
+from supcore.data import StereoDataset, StereoSample, find_pairs, read_disparity, read_image
 from supcore.data.conversion import cut_frames
+from supcore.data.sequences import are_frames_of_a_video
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
+from supcore.evaluation import evaluate_pairs
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.cli.command import DEMO, refused, supcore
 
@@ -98,7 +100,6 @@ def test_a_unit_that_cannot_be_meant_is_refused_with_its_option(found, given, me
         ({"truth": MILLIMETERS / 1000}, "but about 60 divided by it does"),
         ({"truth": of_right_view(TRUTH)}, "but fits as the disparity of the right view"),
         ({"truth": TRUTH[::-1]}, "does not take the left view to the right view"),
-        ({"truth": np.zeros_like(TRUTH)}, "has no valid pixel of ground truth"),
         ({"left": RIGHT, "right": LEFT}, "left and right seem to be swapped"),
         ({"right": np.roll(RIGHT, 3, axis=0)}, "the views are not rectified"),
         ({"right": np.roll(RIGHT, 3, axis=0), "truth": 3 * TRUTH}, "only if it is divided by 3;"),
@@ -107,8 +108,45 @@ def test_a_unit_that_cannot_be_meant_is_refused_with_its_option(found, given, me
         ({"right": RIGHT[::-1]}, "the views seem to show different scenes"),
     ],
 )
-def test_what_is_doubtful_gets_a_warning(found, given, message):
+def test_what_is_known_to_be_wrong_is_refused_unless_the_user_insists(found, given, message):
+    with pytest.raises(SupError, match=message):
+        found(**given)
+    with noting_doubts(despite_doubts=True):
+        assert message in found(**given)
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        ({"truth": np.zeros_like(TRUTH)}, "has no valid pixel of ground truth"),
+        ({"right": np.roll(RIGHT, 2, axis=0)}, "the views are not rectified"),
+    ],
+)
+def test_what_gives_no_wrong_number_gets_a_warning(found, given, message):
     assert message in found(**given)
+
+
+def test_swapped_views_are_refused_in_every_form(toy_network, tmp_path):
+    files = [str(tmp_path / name) for name in ("left.png", "right.png")]
+    for file, view in zip(files, (RIGHT, LEFT), strict=True):
+        Image.fromarray(view).save(file)
+    sample = StereoSample(*files)
+    for pairs in ([(RIGHT, LEFT)], [files], [sample], StereoDataset([sample])):
+        with pytest.raises(SupError, match="seem to be swapped"):
+            evaluate_pairs(toy_network, None, pairs)
+
+
+def test_frames_of_a_video_are_told_from_separate_scenes():
+    def panning(index):
+        return LEFT[:150, 10 * index :][:, :200]
+
+    def separate(index):
+        return cv2.GaussianBlur(np.random.default_rng(index).integers(0, 256, (64, 96, 3), np.uint8), (0, 0), 1)
+
+    assert are_frames_of_a_video(12, panning)
+    assert not are_frames_of_a_video(12, panning, "training/image_2/000160_10.png")
+    assert not are_frames_of_a_video(12, separate)
+    assert are_frames_of_a_video(12, separate, "2011_09_26_drive_0001_sync/image_02/data/0000000000.png")
 
 
 def test_commands_stop_before_any_number(found, tmp_path):
@@ -203,5 +241,7 @@ def test_every_takes_frames_in_the_order_of_their_numbers(tmp_path):
     (tmp_path / "frames").mkdir()
     for number in range(8, 13):
         Image.fromarray(np.zeros((4, 8, 3), np.uint8)).save(tmp_path / f"frames/{number}.png")
-    cut_frames(tmp_path / "frames", tmp_path / "pairs", every=3)
+    with pytest.raises(SupError, match="could not be detected; specify it with --views"):
+        cut_frames(tmp_path / "frames", tmp_path / "pairs", every=3)
+    cut_frames(tmp_path / "frames", tmp_path / "pairs", every=3, views="left-right")
     assert {file.name for file in (tmp_path / "pairs/left").iterdir()} == {"8.png", "11.png"}

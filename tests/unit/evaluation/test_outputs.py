@@ -54,18 +54,18 @@ def test_the_images_to_perturb_are_never_overwritten(sup, make_samples, tmp_path
     assert original.read_bytes() == content
 
 
-def test_images_of_another_run_in_the_folder_get_a_warning(sup, make_samples, tmp_path, caplog):
+def test_images_of_another_sup_in_the_folder_are_refused(sup, make_samples, tmp_path):
     """Somebody could measure all images in the folder, and would get the errors of a mixture."""
     first, second = make_samples(2)
     write_perturbed(sup, [first, second], tmp_path)
     write_perturbed(sup, [first, second], tmp_path)  # the same again
-    assert not caplog.text
-    write_perturbed(sup, [first], tmp_path)
-    assert "left/1_left.png: is left over from another run" in caplog.text
+    write_perturbed(sup, [first], tmp_path)  # the other pair has the same SUP
 
-    # An interrupted run leaves what was there.
+    # A refused or interrupted run leaves what was there.
     old = {file: file.read_bytes() for file in tmp_path.rglob("*.png")}
     sup.left = -sup.left
+    with pytest.raises(SupError, match=r"left/1_left\.png: was not written with this SUP"):
+        write_perturbed(sup, [first], tmp_path)
     broken = StereoSample(second.left, str(tmp_path / "absent/1_right.png"))
     with pytest.raises(SupError, match="not found"):
         write_perturbed(sup, [first, broken], tmp_path)

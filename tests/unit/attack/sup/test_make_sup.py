@@ -124,7 +124,7 @@ def test_a_long_random_dataset_is_read_sparingly_and_leaves_the_random_state_alo
     dataset, before = RandomCrops(10_000), states()
     first = make_sup(toy_network, dataset, **SMALL)
     assert len(dataset.reads) == len(set(dataset.reads)) <= 8 + 14
-    evaluate_pairs(toy_network, first, RandomCrops(2))
+    evaluate_pairs(toy_network, first, RandomCrops(2), seed=1)
     assert states() == before
     torch.rand(1)
     assert make_sup(toy_network, dataset, **SMALL).left.equal(first.left)
@@ -132,12 +132,21 @@ def test_a_long_random_dataset_is_read_sparingly_and_leaves_the_random_state_alo
 
 def test_numpy_numbers_and_another_default_device_change_nothing(toy_network, pairs):
     expected = make_sup(toy_network, pairs, 0.5, crop_size=(32, 48), **SMALL)
+    unseen = [torch.rand(2, 3, 32, 64).unbind()]
     numbers = {"size": np.array([16, 16]), "crop_size": np.array([32, 48]), "steps": np.int64(14), "seed": np.int32(0)}
     with torch.device("meta"):
         sup = make_sup(toy_network, pairs, np.float32(0.5), progress=False, **numbers)
-        errors = evaluate_pairs(toy_network, sup, pairs, seed=np.int64(0))
+        errors = evaluate_pairs(toy_network, sup, unseen, seed=np.int64(0))
     assert sup.left.equal(expected.left)
-    assert errors.equals(evaluate_pairs(toy_network, expected, pairs))
+    assert errors.equals(evaluate_pairs(toy_network, expected, unseen))
+
+
+def test_a_sup_is_not_tested_on_its_own_pairs(toy_network):
+    first, second, third = (each.unbind() for each in torch.rand(3, 2, 3, 32, 64))
+    sup = make_sup(toy_network, [first, second], **SMALL)
+    assert set(evaluate_pairs(toy_network, sup, [first, third])["image"]) == {1}
+    with pytest.raises(SupError, match="was optimized on 2 of these 2 pairs"):
+        evaluate_pairs(toy_network, sup, [first, second])
 
 
 def test_the_saved_file_lists_its_pairs_whether_they_were_files_or_tensors(toy_network, pairs, tmp_path):

@@ -9,12 +9,12 @@ import torch
 from supcore.attack.options import Goal, SupOptions, multistart_rounds
 from supcore.attack.sup.frequencies import BandLimitedAttack, shift_vertical_frequencies
 from supcore.attack.sup.optimization import optimize_sup
-from supcore.attack.sup.seen_pairs import pair_hash
 from supcore.attack.sup.two_stages import smooth_d1
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
+from supcore.evaluation.pair_hashes import pair_hash
 from supcore.perturbation import StereoPerturbation
 from tests.toy_network import Toy, build_toy
 

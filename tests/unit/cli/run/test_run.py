@@ -137,12 +137,12 @@ def test_without_the_packages_of_the_workflow_one_line_says_what_to_install(monk
 
 
 @pytest.mark.parametrize("content", ["", "# sups: {steps: 12}\n", "{}"])
-def test_an_empty_configuration_gets_a_warning_and_changes_nothing(content, tmp_path):
+def test_an_empty_configuration_is_refused_unless_it_is_an_overlay(content, tmp_path):
     (tmp_path / "mine.yaml").write_text(content)
-    as_overlay, alone = run("plan", "config.yaml", tmp_path / "mine.yaml"), run("plan", tmp_path / "mine.yaml")
-    assert (as_overlay.exit_code, as_overlay.stdout) == (0, alone.stdout)
+    as_overlay = run("plan", "config.yaml", tmp_path / "mine.yaml")
+    assert (as_overlay.exit_code, as_overlay.stdout) == (0, run("plan", "config.yaml").stdout)
     assert "mine.yaml: contains no setting, so the file is ignored" in as_overlay.stderr
-    assert "mine.yaml: contains no setting, so the demo's configuration is used" in alone.stderr
+    assert "mine.yaml: contains no setting; add your settings" in refused("plan", tmp_path / "mine.yaml")
 
 
 def test_the_default_configuration_needs_no_sups(tmp_path, monkeypatch):

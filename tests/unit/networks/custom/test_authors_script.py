@@ -8,6 +8,7 @@ import torch
 from safetensors.torch import save_file
 
 from supcore import load_pretrained
+from supcore.errors import SupError
 from supcore.networks import build_network, load_weights, save_weights
 from supcore.networks.custom.cuda import redirected
 from supcore.networks.determinism import doubt_repetition, repeatable_prediction
@@ -61,17 +62,16 @@ def test_a_file_may_lack_what_the_builder_has_loaded_but_not_what_is_random(tmp_
     assert identities[0] != identities[1]
 
 
-def test_of_several_sets_of_weights_one_is_named_and_any_can_be_chosen(tmp_path):
+def test_of_several_sets_of_weights_one_must_be_chosen(tmp_path):
     last = Matcher().state_dict()
     average = last | {"first.weight": 2 * last["first.weight"]}
     torch.save({"model": last, "ema": average}, tmp_path / "nested.pth")
     torch.save({"state_dict": last | {f"ema.{name}": value for name, value in average.items()}}, tmp_path / "flat.pth")
-    for file in ("nested.pth", "flat.pth"):
-        with noting_doubts() as doubts:
-            assert load_pretrained(NAME, tmp_path / file).net.first.weight.max() == 1
-            assert load_pretrained(NAME, tmp_path / file, key="ema").net.first.weight.max() == 2
-        (doubt,) = doubts
-        assert "ema" in doubt
+    for file, usual in (("nested.pth", "model"), ("flat.pth", "state_dict")):
+        with pytest.raises(SupError, match=f"several sets of weights, {usual}, .*ema"):
+            load_pretrained(NAME, tmp_path / file)
+        assert load_pretrained(NAME, tmp_path / file, key=usual).net.first.weight.max() == 1
+        assert load_pretrained(NAME, tmp_path / file, key="ema").net.first.weight.max() == 2
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ import torch.nn.functional as F
 from supcore import accelerate, load_pretrained, read_pair
 from supcore.attack.attacked_networks import frozen, gradients_of
 from supcore.attack.search_utils import compare_with_search
+from supcore.errors import SupError
 from supcore.networks import save_weights
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.utils.files.tensors import write_tensors
@@ -81,13 +82,12 @@ def test_predictions_and_gradients_are_those_of_the_module(seed, tmp_path):
 
 
 def test_a_module_that_resizes_its_images_is_found_out_by_the_probe_or_at_the_size_of_the_run():
-    with noting_doubts() as doubts:
+    with noting_doubts():
         network = load_pretrained(NAME, unit="resized", values="0..1", bgr=False, padding_unit=2)
         assert (network.predict(*STREETS[0]) / Matcher()(*STREETS[0])).median().item() == pytest.approx(1, abs=0.15)
     assert network.options.reference_width == 384
-    with noting_doubts() as doubts:
+    with pytest.raises(SupError, match=r"on images of 128x256, its disparities are 1\.5"):
         load_pretrained(NAME, unit="share", **GIVEN | {"factor": 400}).predict(*STREETS[0])
-    assert "on images of 128x256, its disparities are 1.5" in doubts[0]
 
 
 @pytest.mark.parametrize(

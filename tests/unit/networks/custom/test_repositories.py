@@ -1,7 +1,8 @@
 """Code with the habits of researchers' repositories runs as it is, by a function that builds it."""
 
-import re
 import shutil
+import sys
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -9,17 +10,13 @@ import torch
 from safetensors.torch import load_file
 
 from supcore import load_pretrained, read_pair
-from supcore.data.dataset import StereoDataset, find_pairs
 from supcore.errors import SupError
-from supcore.evaluation.input_range_check import cost_of_guess
-from supcore.evaluation.own_pairs import evaluate_pairs
 from supcore.networks import save_weights
 from supcore.networks.custom.builders import check_conventions
 from supcore.networks.loading.building import check_network_options
 from supcore.utils.imports.source_files import planned_code
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.validation.plausibility import noting_doubts
-from tests.configurations import REPOSITORY
 
 # It takes 0 to 255 and sides of 4, names CUDA in four ways, and returns flows, the finest last; in training, one more.
 MODEL = """
@@ -66,11 +63,13 @@ def test_conventions_are_probed_once_and_weights_keep_the_authors_names(caplog):
     Path("theirs/models/net.py").write_text(MODEL.replace("fine = ", "if left.is_cuda: fine = "))  # without an else
     stored = {"module.model._orig_mod.gain": torch.tensor(1.0), "module.model.head.weight": torch.ones(1)}
     torch.save({"state_dict": stored}, "wrapped.pth")
+    with pytest.raises(SupError, match=r"do not rule out 0..255-mean; .* pass values='0..255'$"):
+        load_pretrained(name, "trained.pth").predict(*PAIR)
     with noting_doubts() as doubts:
-        network = load_pretrained(name, "wrapped.pth")
+        network = load_pretrained(name, "wrapped.pth", values="0..255")
     assert "head.weight" in doubts[0]
     disparity = network.predict(*PAIR)
-    assert "output=1 channel=0 is_depth=false factor=-1 padding_unit=4\n  guessed: values=0..255" in caplog.text
+    assert "output=1 channel=0 is_depth=false factor=-1 padding_unit=4\n  guessed: bgr=false" in caplog.text
     assert torch.equal(network.train()(*PAIR).disparity, disparity)
 
     save_weights(network, "tuned.safetensors")
@@ -163,21 +162,23 @@ def test_a_demo_runs_from_any_folder_with_its_paths_and_its_options(moving):
     torch.testing.assert_close(load_pretrained(name, "tuned.safetensors").predict(*PAIR), 2 * (expected + 6))
 
 
-def test_real_pairs_overrule_a_guessed_range_or_tell_what_another_one_gives():
-    """The module gains from contrast, so no range is right. What counts is what is said."""
-    network = load_pretrained(repository("theirs"), "trained.pth", bgr=False)
-    pairs = StereoDataset(
-        find_pairs(*(REPOSITORY / "resources/streets" / part for part in ("left", "right", "disparity")))
-    )
-    network._complete_options()
-    network._use_range("imagenet")
-    network._foreign.open_ranges = {"imagenet": 1.0, "0..255": 1.0}
-    clean, better = map(float, re.findall(r"([\d.]+) % with (?:it|0..255)", cost_of_guess(network, pairs)))
-    assert (network.options.values, clean > better + 1) == ("imagenet", True)
-    with noting_doubts() as doubts:
-        records = evaluate_pairs(network, None, pairs.samples)
-    assert (network.options.values, doubts) == ("0..255", [])
-    assert records["d1"].mean() == pytest.approx(better, abs=0.01)
+@pytest.mark.parametrize("is_imported_by_user", [False, True])
+def test_an_edited_file_is_imported_again(is_imported_by_user, monkeypatch):
+    """The first edit keeps the file's size, and usually the second of its time, which Python does not notice."""
+    name = repository("theirs", build=BUILD.replace("def build", "import edited_settings\n\ndef build"))
+    Path("theirs/models/net.py").write_text(MODEL.replace("models.settings", "edited_settings"))
+    settings = Path("theirs/edited_settings.py")
+    settings.write_text("BIAS = 0.0")
+    if is_imported_by_user:
+        monkeypatch.setattr(sys, "dont_write_bytecode", False)
+        monkeypatch.syspath_prepend("theirs")
+        import_module("edited_settings")
+    predictions = []
+    for bias in (1.0, 2.0):
+        settings.write_text(f"BIAS = {bias}" + "0" * is_imported_by_user)
+        predictions.append(load_pretrained(name, "trained.pth", **GIVEN).predict(*PAIR) - bias)
+    del sys.modules["edited_settings"]
+    torch.testing.assert_close(*predictions)
 
 
 def test_a_wrong_option_is_found_without_an_import():

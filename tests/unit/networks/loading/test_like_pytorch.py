@@ -89,9 +89,9 @@ def test_values_that_change_in_the_type_of_the_network_are_reported(load, value,
     assert network.value.item() == result
 
 
-def test_integers_for_a_parameter_are_reported_and_nan_for_integers_is_refused(load):
-    (doubt,) = load(nn.Linear(1, 1, bias=False), {"weight": torch.ones(1, 1, dtype=torch.int8)})
-    assert "1 parameters are stored as integers" in doubt
+def test_integers_for_a_parameter_and_nan_for_integers_are_refused(load):
+    with pytest.raises(SupError, match="1 parameters are stored as integers"):
+        load(nn.Linear(1, 1, bias=False), {"weight": torch.ones(1, 1, dtype=torch.int8)})
     with pytest.raises(SupError, match="1 entries are not finite"):
         load(with_buffer(torch.tensor(0)), {"value": torch.tensor(torch.nan)})
 

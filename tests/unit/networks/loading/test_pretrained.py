@@ -13,7 +13,6 @@ from supcore.networks import build_network, load_pretrained, load_weights, save_
 from supcore.networks.loading.pretrained import bundled_networks, verify_hash
 from supcore.utils.files import sha256, write_json
 from supcore.utils.files.package_files import SHIPPED, shipped_file
-from supcore.utils.validation.plausibility import noting_doubts
 from tests.conftest import SMALL
 
 CONFIG = yaml.safe_load((SHIPPED / "config/config.yaml").read_text())
@@ -148,15 +147,13 @@ def test_a_missing_file_of_the_library_is_named():
         shipped_file("config/other.yaml")
 
 
-def test_a_released_file_given_by_its_path_names_the_options_that_it_lacks(tmp_path):
+def test_a_released_file_given_by_its_path_runs_as_under_its_name(tmp_path):
     file, registry = tmp_path / "copy.pth", tmp_path / "weights.yaml"
     torch.save(build_network("rtstereonet").state_dict(), file)
     entry = {"path": str(file), "sha256": sha256(file), "corrected": {"max_disparity": 96}}
     write_json(registry, {"weights": {"rtstereonet": {"theirs": entry}}})
-    for options in ({}, {"max_disparity": 192}, {"as_published": True}):
-        with noting_doubts() as doubts:
-            load_pretrained("rtstereonet", file, registry=registry, **options)
-        assert ("theirs, which need max_disparity=96" in str(doubts)) == (not options)
+    for options, expected in (({}, 96), ({"max_disparity": 48}, 48), ({"as_published": True}, 192)):
+        assert load_pretrained("rtstereonet", file, registry=registry, **options).options.max_disparity == expected
 
 
 @pytest.mark.parametrize("path", ["./mine.py", "mine.py", "code/mine.py"])

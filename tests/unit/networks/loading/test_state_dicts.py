@@ -18,9 +18,8 @@ from hypothesis import strategies as st
 from torch import nn
 
 from supcore.errors import SupError
-from supcore.networks.loading.state_dicts import read_state_dict
+from supcore.networks.loading.state_dicts import USUAL_ENTRY, read_state_dict
 from supcore.utils.files.tensors import read_torch
-from supcore.utils.validation.plausibility import noting_doubts
 from tests.refusal import check_refusal
 from tests.unit.utils.files.test_torch_files import CONTENTS, SEEDED, old_file, saved, tensor, views
 
@@ -234,14 +233,15 @@ PLACES = {
 @FORMATS
 @pytest.mark.parametrize("content", PLACES.values(), ids=PLACES)
 def test_weights_are_found(read, content, is_zip):
-    assert_same(read(content, is_zip=is_zip), WEIGHTS)
+    assert_same(read(content, USUAL_ENTRY, is_zip=is_zip), WEIGHTS)
 
 
-def test_a_nested_alternative_is_reported_and_can_be_chosen(read):
+def test_a_nested_alternative_must_be_chosen(read):
     content = {"state_dict": WEIGHTS, "callbacks": [Object(shadow=OTHER_WEIGHTS)], "alias": Object(net=WEIGHTS)}
-    with noting_doubts() as doubts:
-        assert_same(read(content), WEIGHTS)
-    assert [doubt.rpartition(": ")[2] for doubt in doubts] == ["callbacks.0.shadow"]
+    with pytest.raises(SupError, match=r"several sets of weights, state_dict, callbacks\.0\.shadow; choose one"):
+        read(content)
+    assert_same(read(content, USUAL_ENTRY), WEIGHTS)
+    assert_same(read({"state_dict": WEIGHTS, "copy": {name: 1 * value for name, value in WEIGHTS.items()}}), WEIGHTS)
     assert_same(read(content, "callbacks"), OTHER_WEIGHTS)
     assert_same(read(content, "callbacks.0.shadow"), OTHER_WEIGHTS)
     assert list(read(content, "callbacks.0.shadow.conv")) == ["weight", "bias"]

@@ -26,7 +26,7 @@ from supcore.utils.validation.plausibility import noting_doubts
 from tests.benchmarks.quantize import quantize
 from tests.refusal import check_refusal
 from tests.unit.attack.streets import streets
-from tests.unit.cli.command import PAIR, refused, supcore
+from tests.unit.cli.command import HELD_OUT, PAIR, refused, supcore
 from tests.unit.networks.small import random_pair, sides, untrained
 
 pytestmark = pytest.mark.thorough
@@ -127,16 +127,15 @@ def test_a_gradient_that_no_finite_difference_confirms_is_doubted(matcher, tmp_p
         assert any("as much as its gradient predicts" in doubt for doubt in doubts) == is_doubted
 
 
-def test_ranges_of_values_that_fit_alike_and_give_other_errors_are_told(tmp_path, caplog):
+def test_ranges_of_values_that_fit_alike_and_give_other_errors_are_asked_for(tmp_path):
     def by_brightness(left, right):
         top_rows = (torch.arange(64) < 2).view(64, 1)  # are wrong in the photograph in any case
         return match(left, right) + top_rows * (20 + 100 * left.mean().clamp(0, 0.4))
 
     path = export(by_brightness, [COLOR, COLOR], tmp_path / "model.onnx")
-    for options, count in (([], 1), (["--option", "values=0..1"], 0)):
-        caplog.clear()
-        supcore("evaluate", "--network", path, *options, *PAIR, "--corruption", "jpeg", "--image-size", "64x128")
-        assert caplog.text.count("values=imagenet is a guess: against its clean predictions") == count
+    command = ("evaluate", "--network", path, *PAIR, "--corruption", "jpeg", "--image-size", "64x128")
+    assert refused(*command).endswith("preprocessing code, and add --option values=imagenet")
+    supcore(*command, "--option", "values=0..1")
 
 
 def edited(path, operator, **attributes):
@@ -233,16 +232,15 @@ def test_a_matcher_for_both_directions_gets_the_left_view_first_unless_that_is_c
     assert sum("set the option right_first" in doubt for doubt in doubts) == 1
 
 
-def test_a_guess_of_bgr_that_moves_disparities_is_doubted(tmp_path):
+def test_a_guess_of_bgr_that_moves_disparities_is_refused(tmp_path):
     def by_color(left, right):  # the motorcycle is red
         top_rows = (torch.arange(64) < 12).view(64, 1)
         return match(left, right) + top_rows * 50 * (left[:, 0] - left[:, 2]).mean().clamp(0, 0.1)
 
     path = export(by_color, [COLOR, COLOR], tmp_path / "model.onnx")
-    for options, count in (({}, 1), ({"bgr": True}, 0)):
-        with noting_doubts() as doubts:
-            assert build_network(path, values="0..1", **options).options.bgr
-        assert sum("set the option bgr" in doubt for doubt in doubts) == count
+    with pytest.raises(SupError, match="pass bgr=True or false"):
+        build_network(path, values="0..1")
+    assert build_network(path, values="0..1", bgr=True).options.bgr
 
 
 MEAN, DEVIATION = (torch.tensor(numbers).view(3, 1, 1) for numbers in (IMAGENET_MEAN, IMAGENET_STD))
@@ -399,11 +397,11 @@ def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matche
     supcore("attack", *network, *PAIR, "--steps", 2, "-o", sup)
     assert StereoPerturbation.load(sup).left.any()
     assert read_tensors(sup)[1]["options"].items() >= {"sha256": sha256(matcher), "right_first": False}.items()
-    supcore("evaluate", *network, *PAIR, "--sup", sup, "-o", errors)
+    supcore("evaluate", *network, *HELD_OUT, "--sup", sup, "-o", errors)
     assert set(pd.read_csv(errors)["sha256"]) == {sha256(matcher)}
     supcore("show", *network, *PAIR, "--sup", sup, "-o", tmp_path / "picture.png")
     assert "an ONNX file contains its own weights" in refused(
-        "evaluate", *network, "--weights", "demo", *PAIR, "--sup", sup
+        "evaluate", *network, "--weights", "demo", *HELD_OUT, "--sup", sup
     )
     assert "only ONNX files are read; convert it with tf2onnx" in refused("benchmark", "--network", "model.tflite")
 

@@ -66,3 +66,7 @@ def test_another_evaluation_is_not_compared(settings):
     line, warning = report(50.0, **settings)
     assert line.startswith("clean D1 50.00 %, EPE 1.500 px on ")
     assert warning is None
+
+
+def test_pairs_without_ground_truth_have_no_error():
+    assert report(float("nan")) == ("40 clean pairs without ground truth", None)

@@ -12,7 +12,7 @@ NOTE = "loss 1.2000, clipped 40.9 %, D1 vs ground truth {} %, vs clean 60.12 %"
     ("note", "error"),
     [
         (NOTE.format("71.28"), "D1 71.3 %"),
-        (NOTE.format("nan"), "D1 60.1 % against the clean prediction"),
+        (NOTE.replace("vs ground truth {} %, ", ""), "D1 60.1 % against the clean prediction"),
         (NOTE.format("71.28") + ", within 3 px of the target 12.34 %", "12.3 % on target"),
     ],
 )
