@@ -38,7 +38,7 @@ def test_several_networks_are_attacked_together_each_with_its_weights(nvtiny, ou
         networks.append(chosen_network(name, weights, (), None, None, "cpu"))
     pairs = StereoDataset(find_pairs(PAIR[1], PAIR[3]), (70, 130))
     expected = StereoPerturbation((32, 32), (70, 130), 0.02)
-    options = SupOptions(batch=1, steps=2, crop_size=(64, 80))
+    options = SupOptions(step_rule="multistart", batch=1, steps=2, crop_size=(64, 80))
     optimize_sup(networks, expected, pairs, pairs, options, checkpoint=tmp_path / "work")
 
     tiles, header = read_tensors(output)
