@@ -31,6 +31,7 @@ nav:
       - Your network in the paper's table: how-to/compare.md
       - Your own network: how-to/own-network.md
       - In your own script: how-to/own-script.md
+      - Guard a network: how-to/guard.md
       - Test and defend a network: how-to/defense.md
       - Other data and networks:
           - Your own pairs: how-to/own-pairs.md
@@ -78,6 +79,7 @@ nav:
           - AnyNet and RTStereoNet: reference/networks/cascades.md
           - NVTiny and ResNet-18 2D: reference/networks/redtail.md
           - RAFT small: reference/networks/raft_small.md
+          - "The guard's fallback": reference/networks/fallback.md
       - Conventions of your network: reference/conventions.md
       - Dataset layouts: reference/layouts.md
       - Other runs: reference/runs.md

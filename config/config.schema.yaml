@@ -654,6 +654,26 @@ properties:
             weights:
               description: Name of the original network's weights.
               $ref: "#/$defs/name"
+        teacher:
+          description: >-
+            Network whose clean predictions label the pairs without ground truth, as in a training recipe. To adapt the
+            guard's fallback to a network, fine-tune the fallback with that network as its teacher.
+          type: object
+          additionalProperties: false
+          required: [network, weights]
+          properties:
+            network:
+              description: Name of the teacher in `networks`.
+              $ref: "#/$defs/name"
+            weights:
+              description: Name of the teacher's weights.
+              $ref: "#/$defs/name"
+            pairs:
+              description: >-
+                Maximum number of pairs that the teacher labels. They are chosen at even intervals among the pairs
+                without ground truth. The other pairs without ground truth are not used for training.
+              $ref: "#/$defs/count"
+              default: 400
         sups:
           description: >-
             Fine-tune on batches that are perturbed with fixed, previously optimized SUPs. Set either `sups` or
@@ -691,6 +711,11 @@ properties:
                 Perturbation bounds, for images in [0, 1]. One of them is drawn at random for each perturbed crop. The
                 default is that of `supcore defend`.
               $ref: "#/$defs/epsilons"
+            ascents:
+              description: >-
+                If `true`, most pauses attack by gradient ascent on the error, toward nearer and farther disparities in
+                turn. `supcore defend --guard` uses these attacks. The default is `false`.
+              type: boolean
             attacks:
               description: Number of pauses in which the network is attacked. The default grows with the number of steps.
               type: integer
@@ -1087,6 +1112,13 @@ $defs:
           unless they are in a system folder, an installed package or a cache such as `~/.cache`.
         type: array
         items: {type: string, minLength: 1}
+      guard:
+        description: >-
+          If `true`, the network is evaluated and attacked with a guard, which keeps its disparities where the two views
+          confirm them and uses the included fallback elsewhere. The value can also be the path of a fallback that
+          `supcore defend --guard` has written. Recipes train the network without its guard.
+        type: [boolean, string]
+        minLength: 1
       target_only:
         description: >-
           If `true`, the network is evaluated, but no SUPs are optimized on it with gradients. Use this for a network

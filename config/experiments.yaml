@@ -21,6 +21,13 @@ worst:
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/worst.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
+guard:
+  about: Four pretrained networks with and without a guard; not stored
+  data: KITTI 2015, DrivingStereo
+  time: not measured
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/corruptions.csv]
+
 defense_kitti:
   about: The method of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
   data: KITTI raw and 2015

@@ -152,6 +152,7 @@ rule finetune_stereo:
         validation=validation_manifests,
         images=training_images,
         start=starting_weights,
+        teacher=lambda wc: weights_in_recipe(wc, "teacher"),
         sups=finetuning_sups,
         stamp=stamp(),
     output:

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
     from supcore.networks.custom.builders import from_module
+    from supcore.networks.loading.guarding import guard
     from supcore.perturbation import StereoPerturbation
     from supcore.training import defend
 
@@ -22,6 +23,7 @@ __all__ = [
     "accelerate",
     "defend",
     "from_module",
+    "guard",
     "load_pretrained",
     "make_sup",
     "read_pair",

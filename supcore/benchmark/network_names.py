@@ -26,7 +26,20 @@ def matcher_name(row: BenchmarkResult) -> str:
         'MyNetwork'
         >>> matcher_name({"target": "repositories/GwcNet/mine.py:build", "weights": None})
         'GwcNet/mine.py:build'
+        >>> matcher_name({"target": "anynet", "weights": "kitti15", "guard": {"version": 1}})
+        'AnyNet, guarded'
     """
+    return with_guard(_unguarded_name(row), row)
+
+
+def with_guard(name: str, row: BenchmarkResult) -> str:
+    """Append "guarded" to the name of a guarded network, unless its configured name already ends with this word."""
+    if "guard" not in row:
+        return name
+    return f"{name.removesuffix(' guarded').removesuffix(',')}, guarded"
+
+
+def _unguarded_name(row: BenchmarkResult) -> str:
     target, _ = split_target(row)
     architecture = Architecture(target)
     name = architecture.builder

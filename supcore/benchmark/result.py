@@ -60,6 +60,7 @@ class BenchmarkResult(Point, total=False):
     weights_hash: SkipValidation[str]
     code_hash: SkipValidation[str | None]
     options: SkipValidation[dict[str, Any]]
+    guard: SkipValidation[dict[str, Any]]
     precision: _Text
     family: SkipValidation[str | None]
     year: SkipValidation[int | None]

@@ -1,5 +1,7 @@
 """The benchmark's entry point: attack a network, check that the attacks are reliable, and summarize the results."""
 
+import hashlib
+import json
 import math
 import time
 from collections.abc import Callable, Sequence
@@ -44,6 +46,7 @@ from supcore.evaluation.predictions import judge_matcher
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of
+from supcore.networks.guard.network import unguarded
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of
@@ -250,7 +253,9 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "year": network.year,
         "license": network.license,
     }
-    origin = origin_of(network) if weights else WeightsOrigin()
+    if "guard" in identity:
+        description["guard"] = identity["guard"]
+    origin = origin_of(unguarded(network)) if weights else WeightsOrigin()
     if origin.shipped:
         description["shipped"] = True
         description["recipe"] = retraining(description) or ("balanced" if origin.original_share else "defended")
@@ -263,7 +268,10 @@ def weights_hash(network: StereoNetwork) -> str:
     """Return the 16 hexadecimal digits that identify a network's weights in results and perturbation headers."""
     identity = network_identity(network)
     is_file = Architecture.of(network).is_onnx  # an ONNX file contains its weights, so the file's hash is used
-    return str(identity["options"]["sha256"] if is_file else identity["weights"])[:16]
+    digest = str(identity["options"]["sha256"] if is_file else identity["weights"])
+    if "guard" in identity:
+        digest = hashlib.sha256(json.dumps([digest, identity["guard"]], sort_keys=True).encode()).hexdigest()
+    return digest[:16]
 
 
 def _per_image(

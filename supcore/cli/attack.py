@@ -247,6 +247,7 @@ def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
 def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
     """Return the SUP header entries that describe the attacked network or ensemble: names, weights and options."""
     from supcore.benchmark.runner import weights_hash
+    from supcore.networks.guard.network import GuardedNetwork
 
     members = []
     for (network, weights), model in zip(attacked, models, strict=True):
@@ -254,6 +255,8 @@ def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence
         member["weights_hash"] = weights_hash(model)
         if weights:
             member["weights"] = weights
+        if isinstance(model, GuardedNetwork):
+            member["guard"] = model.guard_identity()
         members.append(member)
     if len(members) == 1:
         return members[0]

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
+from supcore.networks.guard.network import unguarded
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -40,7 +41,7 @@ def _searched(network: StereoNetwork) -> float:
 
 
 def _learned(network: StereoNetwork) -> float:
-    return vars(network).get("_learned_range") or math.inf
+    return vars(unguarded(network)).get("_learned_range") or math.inf
 
 
 def check_range(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPair]) -> None:

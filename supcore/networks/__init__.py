@@ -4,7 +4,8 @@
 in ``architectures/`` (built in), ``zoo/`` (other packages), ``external`` (external programs), ``custom/`` (a user's
 code) and ``onnx/`` (ONNX files). For the last two, ``autodetect/`` auto-detects the input and output conventions.
 ``loading/`` builds a network and loads its weights, and ``acceleration/`` speeds it up. ``layers/`` and ``fast/``
-contain components that the architectures share. ``third_party``, ``determinism`` and ``output_checks`` guard against
+contain components that the architectures share, and ``guard/`` protects any network against perturbations.
+ ``third_party``, ``determinism`` and ``output_checks`` guard against
 the habits of code that supcore does not control.
 """
 

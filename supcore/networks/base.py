@@ -4,8 +4,8 @@ import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
-from dataclasses import dataclass
-from typing import Any, ClassVar, Literal
+from dataclasses import dataclass, replace
+from typing import Any, ClassVar, Literal, Self
 
 import torch
 import torch.nn.functional as F
@@ -34,6 +34,18 @@ class StereoOutput:
 
     disparity: Tensor
     auxiliary: tuple[Tensor, ...] = ()
+
+    def smooth_error(self, error_of: Callable[[Tensor], Tensor]) -> Tensor:
+        """Return the per-pixel error that an attack maximizes. ``error_of`` computes it from a disparity map.
+
+        A network that chooses between several maps overrides this method, because a choice has no gradient.
+        """
+        return error_of(self.disparity)
+
+    def with_maps(self, change: Callable[[Tensor], Tensor]) -> Self:
+        """Return a copy in which ``change`` is applied to every map."""
+        maps = {name: change(value) for name, value in vars(self).items() if name != "auxiliary"}
+        return replace(self, auxiliary=tuple(map(change, self.auxiliary)), **maps)
 
 
 # torch.export requires this registration. Do not change the serialized name: saved programs contain it.

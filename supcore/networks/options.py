@@ -367,6 +367,20 @@ class RTStereoNetOptions:
 
 
 @dataclass(frozen=True)
+class FallbackOptions:
+    """Architecture of the guard's fallback.
+
+    Attributes:
+        max_disparity: disparity range in pixels; a multiple of 8. The same weights fit every range.
+    """
+
+    max_disparity: int = 192
+
+    def __post_init__(self) -> None:
+        check_multiple(self, 8, "max_disparity")
+
+
+@dataclass(frozen=True)
 class NVTinyOptions:
     """Architecture of an NVTiny; the default is the published network, which was made for images of 161×513.
 

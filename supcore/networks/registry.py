@@ -92,6 +92,7 @@ NETWORKS: dict[str, NetworkEntry] = {
     "nvtiny": _entry("nvtiny.NVTiny", "NVTiny"),
     "nvresnet2d": _entry("nvresnet2d.NVResNet2D", "ResNet-18 2D"),
     "raft_small": _entry("raft_small.RAFTSmall", "RAFT small"),
+    "fallback": _entry("fallback.Fallback", "Fallback"),
 }
 """The networks by name."""
 

@@ -27,6 +27,7 @@ from supcore.evaluation.disparity_range import range_remedy
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, following, following_tilt
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
+from supcore.networks.guard.network import trained_part, unguarded
 from supcore.networks.output_checks import network_name
 from supcore.networks.spec.advice import advice, option_text
 from supcore.perturbation import StereoPerturbation
@@ -96,14 +97,16 @@ class DefenseCheck:
         seed: int,
     ) -> None:
         self._network = network
-        self._original = deepcopy(network.state_dict())
+        self._trained = trained_part(network)
+        self.is_guarded = self._trained is not network
+        self._original = deepcopy(self._trained.state_dict())
         self._seed = derived_seed(seed, "closing check")
         self._size = size
         self._efforts = efforts
         self._pairs = [cropped_pair(checked[index], size) for index in range(len(checked))]
         self._has_truth = any(pair.disparity.any() for pair in self._pairs)
         if not self._has_truth:
-            self._pairs = [labeled(network, pair) for pair in self._pairs]
+            self._pairs = [labeled(unguarded(network), pair) for pair in self._pairs]
         if not any(pair.disparity.any() for pair in self._pairs):
             raise SupError(
                 f"{network_name(network)}: its predictions for the two views of the last pairs agree on no pixel, so "
@@ -125,11 +128,11 @@ class DefenseCheck:
         self._searched = evenly_spaced(range(len(self._attacked)), SEARCHED_PAIRS)
         for index in self._searched:
             if not self._attacked[index].disparity.any():
-                self._attacked[index] = labeled(network, self._attacked[index])
+                self._attacked[index] = labeled(unguarded(network), self._attacked[index])
         self._further_pairs, self._validation = split_pairs(trained) if efforts.further_steps else ([], [])
         for index, pair in enumerate(self._validation):
             if not pair.disparity.any():
-                self._validation[index] = labeled(network, pair)
+                self._validation[index] = labeled(unguarded(network), pair)
 
     def choose_blend(self, least_share: float) -> float | None:
         """Blend the network's fine-tuned weights with the original weights until their clean error passes the check.
@@ -145,21 +148,21 @@ class DefenseCheck:
         Raises:
             SupError: the training has changed no weight.
         """
-        weights = self._network.named_parameters()
+        weights = self._trained.named_parameters()
         if all(name in self._original and weight.equal(self._original[name]) for name, weight in weights):
             raise SupError(
                 f"{network_name(self._network)}: the training has changed no weight; check that its output depends on "
                 "trainable weights, and that the ground truth is within its range"
             )
-        tuned = deepcopy(self._network.state_dict())
+        tuned = deepcopy(self._trained.state_dict())
         fallbacks = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
         for share in [least_share, *(share for share in fallbacks if share > least_share)]:
-            self._network.load_state_dict(mixed_weights(tuned, self._original, share) if share else tuned)
+            self._trained.load_state_dict(mixed_weights(tuned, self._original, share) if share else tuned)
             error = self._clean_error()
             if error <= self.limit:
                 return share
             self.failed[share] = error
-        self._network.load_state_dict(tuned)
+        self._trained.load_state_dict(tuned)
         return None
 
     def _clean_error(self) -> float:
@@ -224,15 +227,15 @@ class DefenseCheck:
     @contextmanager
     def _blended(self, share: float, present_share: float) -> Iterator[None]:
         """Within the block, the network has this fraction of the original weights."""
-        tuned = deepcopy(self._network.state_dict())
+        tuned = deepcopy(self._trained.state_dict())
         blend: Mapping[str, Any] = self._original
         if share < 1:
             blend = mixed_weights(tuned, self._original, share, present_share=present_share)
         try:
-            self._network.load_state_dict(blend)
+            self._trained.load_state_dict(blend)
             yield
         finally:
-            self._network.load_state_dict(tuned)
+            self._trained.load_state_dict(tuned)
 
     def _errors(self, effort: float, known: list[Tensor], tests_side_effects: bool) -> tuple[Errors, Tensor]:
         """Return the errors of the current weights, and the strongest of the new and the ``known`` 2×3×H×w tiles."""
@@ -314,13 +317,13 @@ class DefenseCheck:
     def _range_warnings(self) -> list[str]:
         """Return a warning if the training could not use most of the ground truth."""
         warnings = []
-        limit = getattr(self._network.options, "max_disparity", None) or math.inf
+        limit = getattr(self._trained.options, "max_disparity", None) or math.inf
         truth = torch.cat([pair.disparity[pair.disparity > 0] for pair in self._pairs])
         beyond = 100 * float((truth >= limit).float().mean())
         if beyond > 50:
             warnings.append(
                 f"{beyond:.0f} % of the ground truth is beyond the network's range of {limit:g} px and was excluded "
-                f"from training; {range_remedy(self._network)}"
+                f"from training; {range_remedy(self._trained)}"
             )
         return warnings
 
@@ -332,8 +335,10 @@ class DefenseCheck:
         if lags_shift or lags_tilt:
             remedy = f"raise {option_text('clean_share')}, or add scenes"
             warnings.append(f"the network now guesses disparities instead of matching the views; {remedy}")
-        if after.attacked > (1 - LEAST_GAIN) * before.attacked:
-            remedy = guard_advice() if self.failed and not self._efforts.is_trial else f"raise {option_text('steps')}"
+        least_gain = 0 if self.is_guarded else LEAST_GAIN  # a guard is robust before the training
+        if after.attacked > (1 - least_gain) * before.attacked:
+            needs_guard = self.failed and not (self._efforts.is_trial or self.is_guarded)
+            remedy = guard_advice() if needs_guard else f"raise {option_text('steps')}"
             warnings.append(f"the network is hardly more robust; {remedy}")
         return warnings
 

@@ -2,6 +2,7 @@
 
 import itertools
 import logging
+import math
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -24,7 +25,10 @@ from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.base import folded_error
 from supcore.networks.determinism import doubt_repetition
+from supcore.networks.eval_mode import evaluation_mode
+from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
 from supcore.networks.loading.finetuning_deltas import origin_header
+from supcore.networks.options import FallbackOptions
 from supcore.networks.output_checks import network_name
 from supcore.networks.spec.advice import advice, option_text
 from supcore.networks.spec.bare_modules import check_network
@@ -37,7 +41,7 @@ from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST
 from supcore.training.defense_result import DefenseResult
 from supcore.training.finetuning import AlternatingFinetuning
 from supcore.training.options import Piecewise, TrainingOptions
-from supcore.training.pseudo_labels import MOST_PAIRS
+from supcore.training.pseudo_labels import MATCHED_PAIRS, MOST_PAIRS, labeled, large_disparity
 from supcore.training.removed_methods import protect_checkpoint
 from supcore.training.trainable import check_adapters, check_precision
 from supcore.training.trainer import Row, train_stereo
@@ -52,6 +56,8 @@ from supcore.utils.validation.inputs import InputError
 from supcore.utils.validation.limits import LARGEST_BATCH, MOST_STEPS, check_limit
 
 logger = logging.getLogger(__name__)
+
+RANGE_PER_DISPARITY = 1.25  # leaves room for nearer objects, and for the random shifts of the training
 
 Log = Callable[[str], object]
 
@@ -93,14 +99,15 @@ def defend(
 
     Args:
         network: the network, which is trained on its device. For a module that :func:`~supcore.from_module` wraps, the
-            module's own parameters change, so its ``state_dict()`` contains the result.
+            module's own parameters change, so its ``state_dict()`` contains the result. Of a network that
+            :func:`~supcore.guard` returns, only ``network.fallback`` is trained, with labels from the main network.
         pairs: a list or a dataset, as for :func:`~supcore.make_sup`. Provide at least two dozen varied scenes.
         read: maps each item to ``(left, right)`` or ``(left, right, disparity)``, if the items have another form.
         method: ``alternating``, which is the only method; see :class:`~supcore.training.AlternatingFinetuning`.
         thorough: train for four times as many steps.
         steps: the number of training steps.
         batch: the number of crops per step.
-        crop_size: (h, w) of the random crops in pixels.
+        crop_size: (h, w) of the random crops in pixels. The default is widened for large disparities.
         learning_rate: the peak learning rate.
         epsilons: the bounds of the perturbations during training, for images in [0, 1].
         clean_share: the fraction of crops that are not perturbed, in [0, 1).
@@ -126,7 +133,9 @@ def defend(
             checkpoint is in use or belongs to a removed method.
     """
     check_method(method, checkpoint)
-    _check_trainable(network)
+    check_network(network)
+    trained = trained_part(network)
+    _check_trainable(trained)
     crop_size, held_out, seed = to_builtin((crop_size, held_out, seed))
     given: dict[str, Any] = {"steps": steps, "batch": batch, "learning_rate": learning_rate, "epsilons": epsilons}
     given |= {"clean_share": clean_share, "original_share": original_share}
@@ -137,25 +146,27 @@ def defend(
     if rejected is None and checkpoint is not None:
         rejected = f"{checkpoint}.rejected.safetensors"
 
-    with reserved(checkpoint) as checkpoint, borrowed(network, derived_seed(seed, "defend")):
-        check_precision(network, (torch.float16, torch.bfloat16))
+    with reserved(checkpoint) as checkpoint, evaluation_mode(network), borrowed(trained, derived_seed(seed, "defend")):
+        check_precision(trained, (torch.float16, torch.bfloat16))
 
         # Split the pairs, and complete the settings.
         dataset = given_pairs(pairs, read, seed=seed)
         held_out = _held_out_count(held_out, len(dataset))
         training, checked, size = _split(dataset, held_out)
-        parameter_count = sum(parameter.numel() for parameter in network.parameters())
-        settings = replace(default_settings(parameter_count, thorough), **given)
-        default_crop = _crop_size(network, size)
-        options = _training_options(network, settings, crop_size or default_crop, seed)
-        _check_inputs(network, training, checked, default_crop)
+        parameter_count = sum(parameter.numel() for parameter in trained.parameters())
+        settings = replace(default_settings(parameter_count, thorough, is_fallback=trained is not network), **given)
+        _check_inputs(network, training, checked, _crop_size(trained, size, 0))
+        large = _large_disparity(unguarded(network), training)
+        if isinstance(network, GuardedNetwork):
+            _widen_search(network, size[1], large)
+        options = _training_options(trained, settings, crop_size or _crop_size(trained, size, large), seed)
         used = evenly_spaced(range(len(training)), MOST_PAIRS)
         _describe(settings, options, len(used), thorough, say)
 
         # Train the network, and record what its weights have seen.
         efforts = check_efforts(network, size, len(checked), settings.steps)
         check = DefenseCheck(network, training, checked, size, efforts, seed)
-        header = origin_header(network, 0.0) | tuning_header_of(network, training, used) | {"defense": METHOD}
+        header = origin_header(trained, 0.0) | tuning_header_of(trained, training, used) | {"defense": METHOD}
         _train(network, training, options, _extension(settings, seed, say), checkpoint, efforts, say)
 
         # Choose the blend by its clean error, so that the long attack is spent only on weights that are kept.
@@ -164,7 +175,7 @@ def defend(
             header["failed_share"] = max(check.failed)
         if share is None:
             file = _unused_name(rejected)
-            save_weights(network, file, header)
+            save_weights(trained, file, header)
             checkpoint.unlink(missing_ok=True)
             raise _rejection(check, file)
         header["original_share"] = share
@@ -174,7 +185,7 @@ def defend(
             on_trained(header)
 
         result = check.after_training(share, held_out > 0, say)
-        record_origin(network, origin_of(network), **header)
+        record_origin(trained, origin_of(trained), **header)
         checkpoint.unlink(missing_ok=True)
     if log is None:
         for warning in result.warnings:
@@ -192,11 +203,10 @@ def check_method(method: str | None, checkpoint: str | Path | None) -> None:
 
 
 def _check_trainable(network: StereoNetwork) -> None:
-    check_network(network)
     if network._folded_entries:
         raise folded_error(network, "be trained")
     if not list(network.parameters()):
-        raise SupError(f"{network_name(network)}: has no weights to train; fine-tune a PyTorch model instead")
+        raise SupError(f"{network_name(network)}: has no weights to train; guard it, and defend the guarded network")
 
 
 def _check_numbers(given: dict[str, Any], crop_size: object) -> None:
@@ -241,9 +251,27 @@ def _split(dataset: StereoDataset, held_out: int) -> tuple[StereoDataset, Stereo
     return training_pairs, checked_pairs, training_pairs.image_size
 
 
-def _crop_size(network: StereoNetwork, image_size: tuple[int, int]) -> tuple[int, int]:
-    """Return the first of the default crop sizes (h, w) that the network accepts, limited to ``image_size``."""
-    sizes = [(min(height, image_size[0]), min(width, image_size[1])) for height, width in CROP_SIZES]
+def _large_disparity(network: StereoNetwork, training: StereoDataset) -> float:
+    """Estimate the disparity of the nearest objects in pixels, from the ground truth or else from predictions."""
+    pairs = [training[index] for index in evenly_spaced(range(len(training)), MATCHED_PAIRS)]
+    return large_disparity(pair if pair.disparity.any() else labeled(network, pair) for pair in pairs)
+
+
+def _widen_search(network: GuardedNetwork, width: int, large: float) -> None:
+    """Give the fallback a range that covers the ``large`` disparities in images of this width. Its file stores it."""
+    searched = max(network.search_range(width), RANGE_PER_DISPARITY * large)
+    network.fallback.options = FallbackOptions(8 * math.ceil(searched / 8))
+
+
+def _crop_size(network: StereoNetwork, image_size: tuple[int, int], large: float) -> tuple[int, int]:
+    """Return the first of the default crop sizes (h, w) that the network accepts, limited to ``image_size``.
+
+    The crops are widened until they contain the matches of half of the pixels with a ``large`` disparity, in pixels.
+    """
+    least_width = 64 * math.ceil(2 * large / 64)
+    sizes = []
+    for height, width in CROP_SIZES:
+        sizes.append((min(height, image_size[0]), min(max(width, least_width), image_size[1])))
     # A network with a fixed size would stretch a crop to that size.
     if network.fixed_image_size is not None:
         return image_size
@@ -275,7 +303,9 @@ def _training_options(
 
 def _extension(settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
     """Build the training extension that perturbs the crops. It does not blend the weights, because the check does."""
-    return AlternatingFinetuning(settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say)
+    return AlternatingFinetuning(
+        settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say, ascents=settings.ascents
+    )
 
 
 def _check_inputs(
@@ -362,8 +392,9 @@ def _unused_name(rejected: str | Path | None) -> Path:
 
 def _rejection(check: DefenseCheck, file: Path) -> SupError:
     """Return the error for a training of which no blend has passed the check."""
+    remedy = "keep the present fallback" if check.is_guarded else guard_advice()
     return SupError(
         f"fine-tuning raised the clean D1 to {check.failed[min(check.failed)]:.1f} %, and no blend with the original "
         f"weights stays within the limit of {check.limit:.1f} %; the rejected weights are in {file}; lower "
-        f"{option_text('learning_rate')}, or {guard_advice()}"
+        f"{option_text('learning_rate')}, or {remedy}"
     )

@@ -16,6 +16,7 @@ from supcore.data.dataset import StereoDataset, load
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
+from supcore.networks.guard.network import trained_part, unguarded
 from supcore.networks.output_checks import is_of_library, network_name
 from supcore.networks.spec.origin_and_options import origin_of, record_origin
 from supcore.training.distillation import Distillation
@@ -49,7 +50,7 @@ def train_stereo(
     extension: Finetuning | Distillation | None = None,
     on_start: Callable[[], object] = lambda: None,
 ) -> list[Row]:
-    """Train ``network`` in place and leave it in evaluation mode.
+    """Train ``network`` in place and leave it in evaluation mode. Of a guarded network, only the fallback is trained.
 
     Every random draw depends only on the seed and the step, so a run that resumes from ``checkpoint`` ends with the
     same weights as an uninterrupted run. A run resumes only if the options, the initial and frozen weights, the code,
@@ -70,6 +71,8 @@ def train_stereo(
             f"training: got a {type(training).__name__}; pass a supcore.data.StereoDataset, or use supcore.defend, "
             "which accepts any list or dataset of pairs"
         )
+    labeling = unguarded(network)
+    network = trained_part(network)
     if not list(network.parameters()):
         raise SupError(f"{type(network).__name__} has no weights to train; set its weights to 'untrained'")
     if not any(parameter.requires_grad for parameter in network.parameters()):
@@ -91,6 +94,8 @@ def train_stereo(
     # Collect everything that affects the result. A checkpoint is resumed only if these values match.
     job = options.identity()
     job["network"] = network_identity(network)
+    if labeling is not network:
+        job["labeled_by"] = network_identity(labeling)
     job["training"] = training.identity()
     if extension is not None:
         job |= extension.identity()
@@ -100,7 +105,7 @@ def train_stereo(
     job["rest"] = dict(identity or {})
     protect_checkpoint(checkpoint, job)
 
-    with method._training_pairs(network, training) as pairs:
+    with method._training_pairs(labeling, training) as pairs:
         if options.processes > 1:
             on_start()
             arguments = (pairs, options, checkpoint, job, extension)

@@ -90,7 +90,8 @@ def test_every_page_names_its_networks_and_the_cost_table_has_them_all():
     links = re.findall(r"^\| \[`(\w+)`\]\((networks/\w+\.md)\)", NETWORKS_PAGE, re.MULTILINE)
     assert [name for name, page in links if f"`{name}`" not in (folder / page).read_text(encoding="utf-8")] == []
     costs = (REPOSITORY / "reference_results/speed/costs.md").read_text(encoding="utf-8")
-    assert re.findall(r"^\| `(\w+)` \|", costs, re.MULTILINE) == list(NETWORKS)
+    published = [name for name in NETWORKS if name != "fallback"]  # the guard's page states the time of the fallback
+    assert re.findall(r"^\| `(\w+)` \|", costs, re.MULTILINE) == published
 
 
 def test_every_network_has_a_name_in_print():

@@ -1,7 +1,5 @@
 """The pixel weights of CosPGD (Agnihotri et al., ICML 2024), which emphasize pixels that are still correct."""
 
-from dataclasses import replace
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor
@@ -46,9 +44,7 @@ def weighted(output: StereoOutput, target: Tensor, *, towards: bool = False) -> 
     if towards:
         weight = 1 - weight
     weight = torch.where(valid_pixels(target), weight, 1)
-    disparity = _scale_gradient(output.disparity, weight)
-    auxiliary = tuple(_scale_gradient(smaller, weight) for smaller in output.auxiliary)
-    return replace(output, disparity=disparity, auxiliary=auxiliary)
+    return output.with_maps(lambda disparity: _scale_gradient(disparity, weight))
 
 
 def _scale_gradient(disparity: Tensor, weight: Tensor) -> Tensor:

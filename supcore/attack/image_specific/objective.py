@@ -5,6 +5,7 @@ Targeted attacks maximize the negative loss.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 
 import torch
 from torch import Tensor
@@ -15,7 +16,6 @@ from supcore.attack.options import PerImageOptions
 from supcore.data.augmentation import diversify
 from supcore.errors import NotFiniteError
 from supcore.networks import StereoNetwork
-from supcore.networks.base import StereoOutput
 
 
 @dataclass(frozen=True)
@@ -87,8 +87,7 @@ class Objective:
         losses = []
         for number, image in enumerate(self.images):
             pair = slice(number, number + 1)
-            auxiliary = tuple(disparity[pair] for disparity in output.auxiliary)
-            loss = own_loss(self.network, StereoOutput(output.disparity[pair], auxiliary), targets[pair])
+            loss = own_loss(self.network, output.with_maps(itemgetter(pair)), targets[pair])
             if not loss.isfinite():
                 raise NotFiniteError(
                     f"the loss of the attacked network is {float(loss.detach())} on image {image}; "

@@ -6,6 +6,10 @@ readily as with the stronger one. Three *starts* therefore compete: the given ti
 
 The steps are taken in rounds of doubling length. In each round, the step size falls to zero, and the tiles are then
 validated. The weakest start is dropped after the second round, and again after the third.
+
+A guarded network has three more starts, whose first round attacks only its main network or only its fallback. The check
+hides each network at many pixels, so an ascent on the guard alone may miss the weaknesses of either. As with any
+network, only two starts take the third round.
 """
 
 from collections.abc import Callable, Sequence
@@ -20,10 +24,13 @@ from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, Convergenc
 from supcore.attack.sup.error_ascent import EITHER, FARTHER, LONGEST_STEP, NEARER, ErrorAscent
 from supcore.attack.sup.reference_pairs import Pairs, ReferencePairs, usable_pairs
 from supcore.networks import StereoNetwork
+from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.seeding import derived_seed
 
-STARTS = {"nearer": NEARER, "farther": FARTHER, "continued": EITHER}
+_OF_ANY_NETWORK = {"nearer": NEARER, "farther": FARTHER, "continued": EITHER}
+_OF_GUARD = {"main network": NEARER, "fallback, nearer": NEARER, "fallback, farther": FARTHER}
+STARTS = _OF_ANY_NETWORK | _OF_GUARD
 FIRST_ROUND = 64  # steps
 _SHARED_ROUNDS = 2  # the rounds that all starts take; the first round alone ranks them almost at random
 # The error has converged if the latest `PATIENCE` steps or more have raised it by less than the sum of these gains.
@@ -122,9 +129,10 @@ class Continuation:
         if not state:
             self._begin()
         crop_size = self._crop_size or self._validation.default_crop_size()
-        ascent = ErrorAscent(self._networks, self._training, self._batch, crop_size)
         while (convergence := self._reason_to_end()) is None:
-            self._take_round(ascent, *self._next_round(), report)
+            start, length = self._next_round()
+            ascent = ErrorAscent(self._attacked_by(start, length), self._training, self._batch, crop_size)
+            self._take_round(ascent, start, length, report)
         return Continued(**state["best"], steps=state["steps"], convergence=convergence)
 
     def _begin(self) -> None:
@@ -132,10 +140,11 @@ class Continuation:
         error = self._error(self._sup(tiles))
         zero = torch.zeros(2, 3, *self._tile_size)
         continued = _one_period(tiles) if tiles.shape[3] > max(self._tile_size[1], *_PERIODS) else tiles
+        starts = STARTS if any(isinstance(network, GuardedNetwork) for network in self._networks) else _OF_ANY_NETWORK
         self._state.update(
             best={"tiles": tiles, "start": None, "step": 0, "error": error},
-            tiles={"nearer": zero, "farther": zero, "continued": continued},
-            errors={start: [] for start in STARTS},  # after each round of the start
+            tiles=dict.fromkeys(starts, zero) | {"continued": continued},
+            errors={start: [] for start in starts},  # after each round of the start
             steps=0,
             round=None,  # the progress of an unfinished round
         )
@@ -145,7 +154,7 @@ class Continuation:
     def _next_round(self) -> tuple[str, int]:
         """Return the start that takes the next round, and the round's number of steps."""
         errors = self._state["errors"]
-        competing = list(STARTS)
+        competing = [start for start in STARTS if start in errors]
         finished = 0
         while True:
             for start in competing:
@@ -154,7 +163,14 @@ class Continuation:
             finished += 1
             if finished >= _SHARED_ROUNDS:
                 competing.sort(key=lambda start: -errors[start][finished - 1])
-                competing = competing[: max(1, len(competing) - 1)]
+                competing = competing[: 2 if finished == _SHARED_ROUNDS else 1]
+
+    def _attacked_by(self, start: str, length: int) -> Sequence[StereoNetwork]:
+        """Return the networks whose gradients a start follows in a round of this length."""
+        if start not in _OF_GUARD or length > FIRST_ROUND:
+            return self._networks
+        part = unguarded if start == "main network" else trained_part
+        return [part(network) for network in self._networks]
 
     def _reason_to_end(self) -> Convergence | None:
         if self._state["best"]["error"] > DECIDED_ERROR:

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import torch
 import torch.nn.functional as F
@@ -82,7 +83,8 @@ class ErrorAscent:
                 output = network(*views, **network.random_options(generator))
                 # The left border has no match in the right view, so no perturbation can be learned there.
                 counts = valid_pixels(reference) & (reference <= torch.arange(left.shape[3], device=left.device))
-                errors = smooth_errors(output.disparity, torch.where(counts, reference, 0), side)
+                known = torch.where(counts, reference, 0)
+                errors = output.smooth_error(partial(smooth_errors, reference=known, side=side))
                 loss = (errors * counts).sum() / counts.sum().clamp(min=1)
                 gradients = [gradient.sum(dim=0) for gradient in gradients_of(loss, views, network)]
                 # A network that returns NaN has no gradient on this crop, and its pixels are already wrong.

@@ -84,7 +84,7 @@ class _D1Attack(UniversalAttack):
     """
 
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
-        return smooth_d1(output.disparity, target) + _WEIGHT_OF_SPECTRAL_LOSS * super()._loss(network, output, target)
+        return smooth_d1(output, target) + _WEIGHT_OF_SPECTRAL_LOSS * super()._loss(network, output, target)
 
 
 class Multistart:

@@ -96,7 +96,7 @@ class TwoStageAttack(UniversalAttack):
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         if self._is_in_first_stage:
             return super()._loss(network, output, target)
-        return smooth_d1(output.disparity, target)
+        return smooth_d1(output, target)
 
 
 class _RepeatedSquareRule(SpectralRule):
@@ -131,20 +131,25 @@ def repeated_down(tiles: Tensor, height: int) -> Tensor:
     return tiles.repeat(1, 1, repeats, 1)[:, :, :height]
 
 
-def smooth_d1(disparity: Tensor, reference: Tensor, softness: float = 1.0) -> Tensor:
+def smooth_d1(output: StereoOutput, reference: Tensor, softness: float = 1.0) -> Tensor:
     """Compute a differentiable D1: the fraction of pixels with an error above 3 px, using a sigmoid as the threshold.
 
     Errors in both directions are included. The gradient vanishes at pixels that are already clearly wrong.
 
     Args:
-        disparity: N×1×H×W, pixels.
+        output: the output of a network.
         reference: N×1×H×W, pixels. Pixels without a positive reference are ignored.
         softness: the width of the sigmoid in pixels.
 
     Examples:
-        >>> round(float(smooth_d1(torch.tensor([13.0, 90.0, 5.0]), torch.tensor([10.0, 10.0, 0.0]))), 3)
+        >>> output = StereoOutput(torch.tensor([13.0, 90.0, 5.0]))
+        >>> round(float(smooth_d1(output, torch.tensor([10.0, 10.0, 0.0]))), 3)
         0.75
     """
     valid = valid_pixels(reference)
-    error = torch.where(valid, disparity - reference, 0).abs()
-    return (torch.sigmoid((error - _THRESHOLD) / softness) * valid).sum() / valid.sum().clamp(min=1)
+
+    def is_wrong(disparity: Tensor) -> Tensor:
+        error = torch.where(valid, disparity - reference, 0).abs()
+        return torch.sigmoid((error - _THRESHOLD) / softness)
+
+    return (output.smooth_error(is_wrong) * valid).sum() / valid.sum().clamp(min=1)

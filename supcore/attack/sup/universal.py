@@ -251,7 +251,7 @@ class UniversalAttack:
 
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         if self._ascends_nearness:
-            return nearness(output.disparity, target)
+            return nearness(output, target)
         return own_loss(network, output, target)
 
 
@@ -266,7 +266,7 @@ def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> float:
     return float(torch.stack(shares).mean())
 
 
-def nearness(disparity: Tensor, clean: Tensor) -> Tensor:
+def nearness(output: StereoOutput, clean: Tensor) -> Tensor:
     """Measure how much the disparities exceed the clean prediction, as if the scene were nearer to the camera.
 
     This is the mean of log(1 + x) over the valid pixels, where x is the change of a disparity in units of 3 px.
@@ -276,16 +276,19 @@ def nearness(disparity: Tensor, clean: Tensor) -> Tensor:
     moved yet. Where the disparity decreases, x is used instead of log(1 + x).
 
     Args:
-        disparity: N×1×H×W, pixels.
+        output: the output of a network.
         clean: N×1×H×W, pixels. Pixels without a positive value are ignored.
 
     Examples:
-        >>> round(float(nearness(torch.tensor([10.0, 16.0]), torch.tensor([10.0, 10.0]))), 3)
+        >>> round(float(nearness(StereoOutput(torch.tensor([10.0, 16.0])), torch.tensor([10.0, 10.0]))), 3)
         0.549
     """
     valid = valid_pixels(clean)
-    change = torch.where(valid, disparity - clean, 0) / _UNIT
-    # torch.where evaluates both branches, so the clamp keeps log1p finite in the unused branch. The bound is -0.5 and
-    # not 0, where every change starts, because PyTorch versions differ in the gradient of a clamp at its bound.
-    gains = torch.where(change >= 0, torch.log1p(change.clamp(min=-0.5)), change)
-    return gains.sum() / valid.sum().clamp(min=1)
+
+    def gains(disparity: Tensor) -> Tensor:
+        change = torch.where(valid, disparity - clean, 0) / _UNIT
+        # torch.where evaluates both branches, so the clamp keeps log1p finite in the unused branch. The bound is -0.5
+        # and not 0, where every change starts, because PyTorch versions differ in the gradient of a clamp at its bound.
+        return torch.where(change >= 0, torch.log1p(change.clamp(min=-0.5)), change)
+
+    return output.smooth_error(gains).sum() / valid.sum().clamp(min=1)

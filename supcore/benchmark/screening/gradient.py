@@ -117,7 +117,7 @@ class _SoftAttack(TwoStageAttack):
     """The second stage of ``TwoStageAttack``, with a wider sigmoid in its smooth D1."""
 
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
-        return smooth_d1(output.disparity, target, SOFTNESS)
+        return smooth_d1(output, target, SOFTNESS)
 
 
 def _from_zero(context: SearchContext, side: int, steps: int, bands: int, generator: np.random.Generator) -> Tensor:

@@ -17,6 +17,7 @@ from supcore.cli.common.streams import STANDARD_OUTPUT, is_streamed, is_streamin
 from supcore.data.encodings import parsed_range
 from supcore.data.pairing import IMAGES, as_glob
 from supcore.errors import SupError
+from supcore.networks.guard import INCLUDED
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files import check_output
 from supcore.utils.files.package_files import expanded, resolve_path
@@ -158,6 +159,14 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
             is_flag=True,
             help="Run pretrained networks as the paper's code does, even where that differs from how they were "
             "trained. With --dataset, also read the ground truth as the paper's code does.",
+        ),
+        click.option(
+            "--guard",
+            is_flag=False,
+            flag_value=INCLUDED,
+            metavar="[FALLBACK]",
+            help="Guard the network: keep its disparities where the two views confirm them, and use a small robust "
+            "network elsewhere. The optional value is a file that `supcore defend --guard` has written.",
         ),
         click.option("--key", help="Key of the state dict to load, if the weights file contains several."),
         click.option("--cache", type=PATH, help="Folder for downloaded files. [default: ~/.cache/supcore]"),
@@ -506,6 +515,7 @@ def chosen_network(
     device: str,
     precision: "Precision" = "float32",
     as_published: bool = False,
+    guard: str | None = None,
     *,
     trains: bool = False,
     only_predicts: bool = False,
@@ -518,6 +528,7 @@ def chosen_network(
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
     from supcore.networks.custom.environment import building_on
+    from supcore.networks.loading import guarding
     from supcore.utils.runtime.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
@@ -543,6 +554,8 @@ def chosen_network(
         from supcore.networks.custom.builders import check_conventions
 
         check_conventions(loaded)
+    if guard is not None:
+        loaded = guarding.guard(loaded, None if guard == INCLUDED else guard)
     if trains:
         return loaded
     return accelerate(loaded)

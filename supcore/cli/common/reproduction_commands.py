@@ -39,7 +39,7 @@ def add_commands(row: "BenchmarkResult", network: str, weights: str | None, proo
     for option in click.get_current_context().params["options"]:
         if option.partition("=")[0] in option_names(network):
             words += ["--option", option]
-    words += _as_given("key", "as_published")
+    words += _as_given("key", "as_published", "guard")
     if row["precision"] != "float32":
         words += ["--precision", row["precision"]]
     words += _as_given(*PairOptions.__dataclass_fields__, "despite_doubts")
@@ -61,9 +61,11 @@ def training_command(network: Any, weights: str | None) -> str | None:
 
     Returns None if neither contains a command, or if the weights come from a method that the command no longer runs.
     """
+    from supcore.networks.guard.network import unguarded
+
     if not weights or not Path(weights).is_file():
         return None
-    origin = origin_of(network)
+    origin = origin_of(unguarded(network))
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, SupError):  # the metadata is untrusted
         if origin.command is None:
             command = _workflow_command(weights)
@@ -113,7 +115,7 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
     given = click.get_current_context().params
     words = [
         *_as_given("network", "weights"),
-        "--weights",
+        "--guard" if given["guard"] else "--weights",
         tuned,
         *_as_given("options", "key", "as_published", "device"),
     ]

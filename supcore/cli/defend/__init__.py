@@ -38,7 +38,7 @@ from supcore.training.defaults import CROP_SIZES, FOR_LARGE, FOR_SMALL, METHOD, 
 if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
 
-_OF_NETWORK = ("network", "weights", "options", "key", "cache", "device", "precision", "as_published")
+_OF_NETWORK = ("network", "weights", "options", "key", "cache", "device", "precision", "as_published", "guard")
 # The options that are arguments of `supcore.defend`.
 _SETTINGS = ["method", "thorough", "steps", "batch", "crop_size", "learning_rate", "epsilons", "clean_share"]
 _SETTINGS += ["original_share", "held_out", "seed"]
@@ -66,7 +66,9 @@ def _default_of(setting: str) -> str:
 @truth_options
 @dataset_options
 @output_option(
-    "Output file for the fine-tuned weights. Any command accepts it as --weights.", ".safetensors", required=True
+    "Output file for the trained weights, to pass as --weights, or as --guard if it is a fallback.",
+    ".safetensors",
+    required=True,
 )
 @click.option(
     "--method",
@@ -86,7 +88,7 @@ def _default_of(setting: str) -> str:
 @click.option(
     "--crop-size",
     type=Size(),
-    help="Size of the random training crops. The default is enlarged if the network requires it. "
+    help="Size of the random training crops. The default is enlarged if the network or the disparities require it. "
     + "[default: {}x{}]".format(*CROP_SIZES[0]),
 )
 @click.option(
@@ -135,6 +137,9 @@ def defend(output: Path, **given: Any) -> None:
     with the original weights until it passes. If no blend passes, the command fails, and keeps the weights as
     NAME.rejected.safetensors.
 
+    With --guard, the network stays unchanged and only labels the pairs. The command trains and writes the guard's
+    fallback, which other commands accept as --guard FILE. The fallback has default settings of its own.
+
     At the end, the command attacks the network with a new SUP and with new stripes, and prints the errors before and
     after fine-tuning. Confirm the result with `supcore benchmark` on pairs that were not used for training.
 
@@ -142,12 +147,13 @@ def defend(output: Path, **given: Any) -> None:
     """
     from supcore import training
     from supcore.networks import save_weights
+    from supcore.networks.guard.network import trained_part
     from supcore.training.defense import check_method
     from supcore.utils.files import remove_leftovers
 
     name = given["network"]
-    if Architecture(name).is_onnx:
-        raise SupError(f"{name}: cannot be fine-tuned; fine-tune its PyTorch model instead")
+    if Architecture(name).is_onnx and not given["guard"]:
+        raise SupError(f"{name}: cannot be fine-tuned; add --guard to train a fallback for it")
     settings = {key: given.pop(key) for key in _SETTINGS}
     settings["epsilons"] = settings["epsilons"] or None
     finished = given.pop("finished", None)
@@ -170,7 +176,7 @@ def defend(output: Path, **given: Any) -> None:
         def save(header: dict[str, Any]) -> None:
             # Save the weights before the attacks, which compute gradients on taller images and may run out of memory.
             remove_leftovers(output)
-            save_weights(model, output, header | recorded_doubts() | {COMMAND: command_without_output()})
+            save_weights(trained_part(model), output, header | recorded_doubts() | {COMMAND: command_without_output()})
             while_training.close()
             stack.enter_context(_written_before(output, test))
             log_line(f"Checking {output}")

@@ -10,6 +10,7 @@ from supcore.cli.common.options import chosen_network
 from supcore.cli.common.reproduction_commands import COMMAND, command_without_output
 from supcore.errors import SupError
 from supcore.networks import save_weights
+from supcore.networks.guard.network import trained_part
 from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.networks.spec.origin_and_options import origin_of
 from supcore.training.finetuning import mixed_weights
@@ -30,8 +31,9 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
         SupError: ``finished`` was not fine-tuned from the original weights, does not record how, or has failed the
             closing check with this fraction.
     """
-    original = chosen_network(**network_arguments, trains=True)
-    tuned = chosen_network(**network_arguments | {"weights": finished, "key": None}, trains=True)
+    changes = {"guard": finished} if network_arguments["guard"] else {"weights": finished, "key": None}
+    original = trained_part(chosen_network(**network_arguments, trains=True))
+    tuned = trained_part(chosen_network(**network_arguments | changes, trains=True))
     header = origin_header(original, share)
     recorded = origin_of(tuned)
     before = original.state_dict()

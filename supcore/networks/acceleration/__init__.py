@@ -17,6 +17,7 @@ from supcore.networks.acceleration.third_party_kernels import ForeignKernels
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast.compiled_convolution import CompiledConvolution, compile_convolution
 from supcore.networks.fast.fusion import FusedSequential
+from supcore.networks.guard.network import GuardedNetwork, unguarded
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.networks.spec.bare_modules import check_network
@@ -44,6 +45,10 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
         The same network.
     """
     check_network(network)
+    if isinstance(network, GuardedNetwork):
+        accelerate(network.main)
+        accelerate(network.fallback)
+        return network
     if network.architecture in NETWORKS:
         _fold(network)
     if network.device.type != "cpu":
@@ -60,6 +65,7 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
 @contextmanager
 def kernels_for_attack(network: StereoNetwork) -> Iterator[None]:
     """Within the block, run a user's network as if it had been passed to :func:`accelerate`, without changing it."""
+    network = unguarded(network)
     state = network._foreign
     if state.kernels is not None or network.device.type != "cpu" or not _has_foreign_convolutions(network):
         yield
@@ -100,7 +106,8 @@ def _fold(network: StereoNetwork) -> None:
 
 def networks_of_library(module: nn.Module) -> Iterator[StereoNetwork]:
     """Yield the module if it is a built-in network, otherwise the built-in networks among its submodules."""
-    if isinstance(module, StereoNetwork) and module.architecture in NETWORKS:
+    is_guard = isinstance(module, GuardedNetwork)  # it has the architecture of its main network
+    if isinstance(module, StereoNetwork) and module.architecture in NETWORKS and not is_guard:
         yield module
         return
     for part in module.children():

@@ -16,6 +16,7 @@ from torch import Tensor, nn
 from supcore.errors import SupError, sanitized
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.custom.module_network import ModuleNetwork
+from supcore.networks.guard.network import GuardedNetwork
 from supcore.networks.layers.deformed import deform_as_stored
 from supcore.networks.loading.dtypes import BATCH_COUNTER, cast, check_finite, check_types
 from supcore.networks.loading.entries import Unreadable, has_shape, is_extra_state, memory_of
@@ -52,6 +53,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     Raises:
         SupError: the weights are not finite. An existing file at ``path`` is left unchanged.
     """
+    _refuse_guard(network, path)
     if isinstance(network, StereoNetwork) and network._folded_entries:
         raise folded_error(network, "be saved")
     parameters = dict(network.named_parameters())
@@ -78,6 +80,11 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     state = {name.removeprefix(part): value for name, value in state.items() if name.startswith(part)}
     tensors = {name: value for name, value in state.items() if isinstance(value, Tensor)}
     write_tensors(path, tensors, without_private_paths(header) | header_for(state))
+
+
+def _refuse_guard(network: nn.Module, path: str | Path) -> None:
+    if isinstance(network, GuardedNetwork):
+        raise SupError(f"{path}: a guarded network has two sets of weights; pass network.fallback or network.main")
 
 
 def _storable(options: Any) -> dict[str, Any]:
@@ -135,6 +142,7 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         >>> load_weights(build_network("psmnet", **options), "small.safetensors")
         []
     """
+    _refuse_guard(network, path)
     return load_as_built(network, path, key, prefix, partial(check_needed_options, network, Path(path)))
 
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import pandas as pd
 
-from supcore.benchmark.network_names import distinct_name, matcher_name, retraining
+from supcore.benchmark.network_names import distinct_name, matcher_name, retraining, with_guard
 from supcore.evaluation.display_names import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.networks.spec.architecture import Architecture
@@ -83,8 +83,9 @@ def printed(verdicts: Sequence[BenchmarkResult], others: Sequence[BenchmarkResul
         verdicts: results of :func:`supcore.benchmark.benchmark`. Their names are marked with an asterisk.
         others: benchmark results to show for comparison.
     """
-    rows = [(f"* {_name(result)}", result) for result in verdicts]
-    rows += [(matcher_name(other) if "trained_on" in other else _name(other), other) for other in others]
+    rows = [(f"* {with_guard(_name(result), result)}", result) for result in verdicts]
+    for other in others:
+        rows.append((matcher_name(other) if "trained_on" in other else with_guard(_name(other), other), other))
     return _table(rows, verdicts)
 
 

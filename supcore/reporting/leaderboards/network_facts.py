@@ -12,6 +12,7 @@ _FAMILY_AND_YEAR = {
     "AANetPlus": ("correlation", 2020),
     "AnyNet": ("volume", 2019),
     "DeepPruner": ("PatchMatch", 2019),
+    "Fallback": ("volume", 2027),
     "GwcNet": ("volume", 2019),
     "IGEVStereo": ("iterative", 2023),
     "MCCNN": ("matching", 2016),

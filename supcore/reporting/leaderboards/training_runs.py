@@ -51,6 +51,7 @@ def _what_trainings_share(row: BenchmarkResult) -> dict[str, object]:
     """Return the values shared by all runs of a recipe. File hashes are excluded: ONNX files contain the weights."""
     options = {name: value for name, value in (row.get("options") or {}).items() if name not in ("path", "sha256")}
     shared = {key: row.get(key) for key in ("recipe", "dataset", "epsilon", "conditions", "precision", "code_hash")}
+    shared["is_guarded"] = "guard" in row
     return shared | {"network": without_path(row | {"target": split_target(row)[0]}), "options": options}
 
 

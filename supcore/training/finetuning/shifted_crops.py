@@ -25,7 +25,7 @@ class MovedCrop(NamedTuple):
     Attributes:
         left: 3×h×w in [0, 1].
         right: the same shape.
-        label: the 1×h×w disparity in pixels, which is 0 without a match.
+        label: the 1×h×w disparity in pixels, which is 0 where it is unknown.
         rows: the h row indices of the crop in its image.
         moves: for each of the h rows, the whole number of pixels by which the shift has increased its disparities.
     """
@@ -49,9 +49,7 @@ def moved_crop(
     top = int(np.clip(generator.uniform(-BORDER_SHARE * height, spare + BORDER_SHARE * height), 0, spare))
     rows = torch.arange(image_height)[top : top + height]
 
-    # Drop ground truth whose match lies left of the image, because a shift would move that match into the padding.
     disparity = pair.disparity[:, rows]
-    disparity = torch.where((torch.arange(image_width) - disparity).round() >= 0, disparity, 0)
     move = round(width * generator.uniform(*MOVES))
     if generator.random() < FAR_SHARE and disparity.any():
         move = -round(float(np.quantile(disparity[disparity > 0].numpy(), generator.uniform(0, MOST_LOST))))
@@ -63,5 +61,6 @@ def moved_crop(
 
     left, right, label = augment(band, options.augmentation, generator)
     generator.random()  # without this draw, a seed would no longer reproduce the weights that it has given
-    is_usable = (label > 0) & (label <= torch.arange(width)) & (label < (options.max_target or torch.inf))
+    # Labels whose match lies left of the crop are kept. They teach the network to fill the left border.
+    is_usable = (label > 0) & (label < (options.max_target or torch.inf))
     return MovedCrop(left, right, torch.where(is_usable, label, 0), rows, moves)

@@ -43,6 +43,9 @@ _TENSORS = "tensors.safetensors"
 
 def network_identity(network: nn.Module) -> dict[str, Any]:
     """Identify a network by its class, options, precision, and the hashes of its weights and of any user code."""
+    if hasattr(type(network), "guard_identity"):
+        guarded = cast(Any, network)
+        return network_identity(guarded.main) | {"guard": guarded.guard_identity()}
     if hasattr(network, "_foreign"):
         cast(Any, network)._foreign.complete_options(network)
     digest = hashlib.sha256()

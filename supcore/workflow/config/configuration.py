@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
+from supcore.evaluation.display_names import published_label
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.imports import make_own_code_importable
 from supcore.workflow.config.checks import check_plan
@@ -39,6 +40,7 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     complete_config(config, shipped_file("config/config.schema.yaml"), typed=set(typed), blank=blank)
     find_places(config)
     plan = checked_plan(config)
+    _name_guarded_networks(config)
     for warning in overridden_settings(plan, files, typed if isinstance(typed, Mapping) else {}):
         logger.warning(warning)
     for network in plan.networks:
@@ -47,6 +49,14 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
         except (ImportError, SyntaxError) as error:
             raise SupError(f"config key networks.{network}.architecture: {error}") from error
     return plan
+
+
+def _name_guarded_networks(config: dict[str, Any]) -> None:
+    """Give each guarded network the display name "NAME, guarded", unless the configuration chooses another one."""
+    for network, entry in config["networks"].items():
+        if entry.get("guard"):
+            name = published_label(network.removesuffix("_guarded"))
+            config["names"] = {network: f"{name}, guarded", **config.get("names", {})}
 
 
 def checked_plan(config: Mapping[str, Any]) -> Plan:

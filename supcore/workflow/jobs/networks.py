@@ -8,6 +8,7 @@ import torch
 
 from supcore.networks import StereoNetwork
 from supcore.networks.acceleration import accelerate
+from supcore.networks.loading.guarding import guard
 from supcore.networks.spec import loader
 from supcore.networks.spec.resolution import planned_spec
 from supcore.networks.spec.weights import Weights, WeightsKind
@@ -36,8 +37,12 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
 
 
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
-    """Load a network from a weights file, and accelerate it for attacks and inference."""
-    return accelerate(trainable_network(description, weights, device))
+    """Load a network from a weights file, add its guard if it has one, and accelerate it."""
+    network = trainable_network(description, weights, device)
+    if "guard" in description:
+        fallback = description["guard"]["fallback"]
+        network = guard(network, None if fallback is True else fallback)
+    return accelerate(network)
 
 
 def trainable_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:

@@ -73,6 +73,7 @@ def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finet
     method: Finetuning | Distillation | None = extension
     if "teacher" in recipe:
         pairs = taught_pairs(snakemake, running, pairs, network.device)
+    if "teacher" in recipe and extension is None:
         method = Distillation(recipe.get("feature_rate"), recipe.get("offset_rate", 1.0))
 
     options = TrainingOptions.of_recipe(recipe, seed=job_seed(snakemake), workers=snakemake.config["workers"])

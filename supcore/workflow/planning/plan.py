@@ -18,11 +18,12 @@ from supcore.data.download.registry import Checkpoint, HubSource, Registry, Weig
 from supcore.data.layouts import GENERATED_LAYOUTS, find_layout
 from supcore.errors import SupError
 from supcore.evaluation.sup_names import SupName, epsilon_text
+from supcore.networks import guard
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.known_files import recognize_by_hash
 from supcore.networks.spec.resolution import resolve
 from supcore.networks.spec.weights import LazyRegistry, configured_weights
-from supcore.utils.files.package_files import SHIPPED, resolve_path
+from supcore.utils.files.package_files import SHIPPED, resolve_path, shipped_file
 from supcore.workflow.planning.configured_files import declared_contents, file_content, onnx_content, saved_options
 from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
 from supcore.workflow.planning.stand_ins import stand_ins
@@ -187,6 +188,13 @@ class Plan:
         declared = self.config["networks"][network].get("files")
         if declared:
             description["files"] = dict(declared_contents(f"networks.{network}.files", tuple(declared)))
+        fallback = self.config["networks"][network].get("guard")
+        if fallback:
+            file = guard.FALLBACK_WEIGHTS if fallback is True else fallback
+            content = file_content(shipped_file(file) if fallback is True else file)
+            if content is None:
+                raise SupError(f"config key networks.{network}.guard: {file}: not found; correct the path, or set true")
+            description["guard"] = {"content": content, "fallback": fallback, "version": guard.VERSION}
         return description
 
     def code(self, network: str) -> str | None:

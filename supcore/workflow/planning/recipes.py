@@ -71,11 +71,12 @@ def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, 
     start = start_of(config, network, weights)
     if start is not None:
         places["start"] = start
-    name = config["networks"][network]["weights"][weights].get("train")
-    recipe = config.get("training", {}).get(name, {})
-    for key in ("teacher", "features"):
-        if key in recipe:
-            places[key] = (recipe[key]["network"], recipe[key]["weights"])
+    entry = config["networks"][network]["weights"][weights]
+    for kind, section in SECTIONS.items():
+        recipe = config.get(section, {}).get(entry.get(kind), {})
+        for key in ("teacher", "features"):
+            if key in recipe:
+                places[key] = (recipe[key]["network"], recipe[key]["weights"])
     return places
 
 

@@ -35,6 +35,7 @@ SMALL = {
     "nvtiny": {"max_disparity": 16},
     "nvresnet2d": {"max_disparity": 16, "disparity_factor": 128},
     "raft_small": {"iterations": 2},
+    "fallback": {"max_disparity": 32},
 }
 
 # The others are made of parts that these have.

@@ -163,7 +163,7 @@ def test_after_screening_the_loss_adds_the_smooth_d1_and_the_tiles_stay_saturate
     for _ in range(6):
         attack.step(*views)
     [target] = attack.clean_targets(*views)
-    d1 = float(smooth_d1(toy_network.predict(*attack.perturbation(*views)), target))
+    d1 = float(smooth_d1(toy_network(*attack.perturbation(*views)), target).detach())
     assert result.history[6]["loss"] == pytest.approx(d1 + 0.1 * float(attack.step(*views)), rel=1e-4)
     # The second stage of `two_stage` would leave some elements inside the bounds.
     assert result.history[-1]["l2"] == pytest.approx(0.1 * (2 * 3 * 16 * 32) ** 0.5)

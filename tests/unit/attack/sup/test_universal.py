@@ -7,6 +7,7 @@ from supcore.attack import UniversalAttack
 from supcore.attack.options import Goal
 from supcore.attack.sup.universal import nearness
 from supcore.errors import SupError
+from supcore.networks import StereoOutput
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.validation.inputs import InputError
 
@@ -28,7 +29,7 @@ def both_tiles(sup):
 def test_nearness_pulls_at_pixels_that_have_not_moved_and_counts_only_valid_ones():
     disparity = torch.tensor([10.0, 16.0, 7.0, 9.0]).requires_grad_()
     clean = torch.tensor([10.0, 10.0, 10.0, 0.0])
-    nearness(disparity, clean).backward()
+    nearness(StereoOutput(disparity), clean).backward()
     torch.testing.assert_close(disparity.grad, torch.tensor([1, 1 / 3, 1, 0]) / 9)
 
 

@@ -1,4 +1,4 @@
-"""Every label of a crop with a moved view leads to the matching pixel."""
+"""A crop with a moved view keeps all labels, and each leads to the matching pixel."""
 
 import numpy as np
 import torch
@@ -9,7 +9,7 @@ from supcore.training import TrainingOptions
 from supcore.training.finetuning.shifted_crops import moved_crop
 
 
-def test_labels_lead_to_the_same_texture_and_never_into_the_padding():
+def test_labels_lead_to_the_same_texture_and_cover_the_left_border():
     scene = torch.rand(3, 8, 260, generator=torch.Generator().manual_seed(0))
     disparity = torch.tensor([40.0, 60.0]).repeat_interleave(4).view(1, 8, 1).expand(1, 8, 200)
     right = torch.cat([scene[:, :4, 40:240], scene[:, 4:, 60:]], dim=1)
@@ -19,10 +19,11 @@ def test_labels_lead_to_the_same_texture_and_never_into_the_padding():
 
     largest = set()
     for seed in range(20):
-        left, right, label, *_ = moved_crop(pair, options, np.random.default_rng(seed))
+        left, right, label, _, moves = moved_crop(pair, options, np.random.default_rng(seed))
         matches = (torch.arange(200) - label).long().expand_as(right)
-        is_labeled = (label > 0).expand_as(left)
-        assert torch.equal(left[is_labeled], right.gather(2, matches)[is_labeled])
+        is_seen = (label > 0) & (matches >= 0) & (torch.arange(200) >= disparity)
+        assert torch.equal(left[is_seen], right.gather(2, matches.clamp(min=0))[is_seen])
+        assert torch.equal(label, (disparity + moves[:, None]).clamp(min=0))
         largest.add(float(label.max()))
     assert min(largest) == 20  # the background at a disparity of 0
     assert max(largest) > 60
