@@ -33,8 +33,11 @@ _OF_GUARD = {"main network": NEARER, "fallback, nearer": NEARER, "fallback, fart
 STARTS = _OF_ANY_NETWORK | _OF_GUARD
 FIRST_ROUND = 64  # steps
 _SHARED_ROUNDS = 2  # the rounds that all starts take; the first round alone ranks them almost at random
-# The error has converged if the latest `PATIENCE` steps or more have raised it by less than the sum of these gains.
+# The error has converged if the latest steps have raised it by less than the sum of the two gains. More pairs take
+# longer to learn from, so the number of these steps grows with the pairs, within `PATIENCE` and `MOST_PATIENCE`.
 PATIENCE = 384
+MOST_PATIENCE = 2048
+PATIENCE_PER_PAIR = 6
 LEAST_GAIN = 0.05  # percentage points
 LEAST_RELATIVE_GAIN = 0.01
 CHECKPOINT_EVERY = 64  # steps
@@ -176,7 +179,8 @@ class Continuation:
         if self._state["best"]["error"] > DECIDED_ERROR:
             return "decided"
         start, length = self._next_round()
-        if _has_stopped_growing(self._state["errors"][start]):
+        patience = min(max(PATIENCE, PATIENCE_PER_PAIR * len(self._training) // self._batch), MOST_PATIENCE)
+        if _has_stopped_growing(self._state["errors"][start], patience):
             return "converged"
         finished_steps = self._state["round"]["steps"] if self._state["round"] else 0
         if self._state["steps"] - finished_steps + length > self._most_steps:
@@ -224,17 +228,19 @@ class Continuation:
         return StereoPerturbation.from_tiles(left, right, self._given.image_size, self._given.epsilon)
 
 
-def _has_stopped_growing(errors: Sequence[float]) -> bool:
-    """Return whether the latest rounds of a start have gained almost nothing, given its D1 (%) after each round.
+def _has_stopped_growing(errors: Sequence[float], patience: int) -> bool:
+    """Return whether a start's latest ``patience`` steps or more gained almost nothing, given D1 (%) after each round.
 
     Examples:
-        >>> _has_stopped_growing([10, 12, 13, 14]), _has_stopped_growing([10, 12, 13, 13.1])
+        >>> _has_stopped_growing([10, 12, 13, 14], 384), _has_stopped_growing([10, 12, 13, 13.1], 384)
         (False, True)
+        >>> _has_stopped_growing([10, 12, 13, 13.1], 600)
+        False
     """
     steps = 0
     for number in range(len(errors) - 1, 0, -1):
         steps += FIRST_ROUND * 2**number
-        if steps >= PATIENCE:
+        if steps >= patience:
             before = max(errors[:number])
             return max(errors[number:]) < (1 + LEAST_RELATIVE_GAIN) * before + LEAST_GAIN
     return False
