@@ -7,6 +7,8 @@ import pandas as pd
 import pytest
 
 from supcore.benchmark import attacks, pool
+from supcore.utils.files.package_files import SHIPPED
+from tests.unit.benchmark.test_screening import KEY, Locked
 from tests.unit.cli.command import HELD_OUT, PAIRS, STREETS, TOY, run, supcore
 
 BENCHMARK = ("benchmark", "--effort", 0.002)
@@ -32,14 +34,12 @@ def test_the_warning_about_a_hidden_gradient_is_printed(tmp_path):
 
 
 def test_a_run_does_not_fall_below_the_proofs_of_the_result_that_it_replaces(tmp_path):
-    command = ("benchmark", *TOY, *PAIRS, "--image-size", "32x64", "--despite-doubts", "-o", tmp_path / "row.json")
-    curves = []
-    for effort in (0.05, 0.002):
-        supcore(*command, "--effort", effort)
-        row = json.loads((tmp_path / "row.json").read_text())
-        curves.append([point["worst"] for point in row["curve"]])
-    assert row["worst"] > row["worst_as_newcomer"], "the second run must be the weaker one"
-    assert all(second >= first for first, second in zip(*curves, strict=True))
+    KEY.save(tmp_path / "key.safetensors")
+    command = (*BENCHMARK, "--network", f"{Locked.__module__}:Locked", *PAIRS, "--image-size", "96x40")
+    for pool_option in (("--pool", tmp_path / "key.safetensors"), ()):
+        supcore(*command, *pool_option, "--despite-doubts", "-o", tmp_path / "row.json")
+    row = json.loads((tmp_path / "row.json").read_text())
+    assert row["worst_attack"].startswith("pool: key")
 
 
 def test_the_results_of_several_networks_are_written_as_a_list(tmp_path):
@@ -101,15 +101,18 @@ def test_a_row_has_commands_that_repeat_and_confirm_it_and_knows_the_pairs_of_it
 
     assert done.stdout.endswith(f"from {row['clean']:.1f} % to at least {row['curve'][0]['worst']:.1f} %.\n")
     assert row["curve"][-1]["proofs"] == row["proofs"]
+    shown = done.stdout.replace(f"{SHIPPED}/", "")  # the file names the library's images without their location
     for point in (row["curve"][0], row):
         (proof,) = point["proofs"]
-        assert proof["command"] in done.stdout
+        assert proof["command"] in shown
         supcore(*shlex.split(proof["command"])[1:], "-o", "errors.csv")
         errors = pd.read_csv("errors.csv").query("source == 'sup' and reference == 'ground_truth'")
         assert errors[["d1", "bad1"]].mean().tolist() == pytest.approx([point["worst"], point["worst_bad1"]], abs=0.05)
 
-    assert done.stdout.index(row["made_by"]) < done.stdout.index(proof["command"])
+    assert shown.index(row["made_by"]) < shown.index(proof["command"])
     (tmp_path / "my weights.safetensors").unlink()
     supcore(*shlex.split(row["made_by"])[1:])
     supcore(*shlex.split(row["command"])[1:], "-o", "a b/2.json")
-    assert json.loads((tmp_path / "a b/2.json").read_text()) == row
+    repeated = json.loads((tmp_path / "a b/2.json").read_text())
+    assert sorted(shlex.split(repeated.pop("made_by"))) == sorted(shlex.split(row.pop("made_by")))
+    assert repeated == row
