@@ -156,9 +156,12 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
     """With small images and few stripes, so its errors mean nothing beside the stored ones."""
     monkeypatch.setattr(open_data, "IMAGE_SIZE", (48, 128))
     monkeypatch.setattr(attacks, "PATTERNS", 1)
-    for scene in open_data.SCENES:
+    for number, scene in enumerate(open_data.SCENES):
         source = "forest_1s" if scene.startswith(("forest", "facade")) else "terrace_2l"
         shutil.copytree(cache / "eth3d" / source, tmp_path / "eth3d" / scene)
+        left = np.array(Image.open(tmp_path / "eth3d" / scene / "im0.png"))
+        left[0, 0] = number  # the folds must not contain the same images
+        Image.fromarray(left).save(tmp_path / "eth3d" / scene / "im0.png")
     assert "uses fixed pairs" in run("benchmark", "--open-data", *SGM, *PAIRS).stderr
 
     monkeypatch.chdir(tmp_path)  # a stored command has placeholders for other folders
