@@ -3,7 +3,6 @@
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from statistics import fmean
-from typing import Any
 
 import numpy as np
 import torch
@@ -148,7 +147,7 @@ def _joined(of_folds: Sequence[Errors]) -> Errors:
     return joined
 
 
-def remove_intervals(result: dict[str, Any]) -> None:
+def remove_intervals(result: BenchmarkResult) -> None:
     """Remove the confidence intervals over images from a benchmark result, in place."""
     for point in (result, *result.get("curve", [])):
         point["worst_ci"] = None
