@@ -44,7 +44,7 @@ def test_several_networks_are_attacked_together_each_with_its_weights(nvtiny, ou
     tiles, header = read_tensors(output)
     assert torch.equal(tiles["left"], expected.left)
     assert header["network"] == "psmnet + nvtiny"
-    assert [member["weights"] for member in header["ensemble"]] == ["demo", nvtiny]
+    assert [member["weights"] for member in header["ensemble"]] == ["demo", "FOLDER1/nvtiny.safetensors"]
     assert header["crop_size"] == [64, 80]
 
 
