@@ -22,7 +22,7 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, Convergence
-from supcore.attack.sup.error_ascent import EITHER, FARTHER, NEARER, ErrorAscent
+from supcore.attack.sup.error_ascent import EITHER, FARTHER, LONGEST_STEP, NEARER, ErrorAscent
 from supcore.attack.sup.reference_pairs import Pairs, ReferencePairs, usable_pairs
 from supcore.networks import StereoNetwork
 from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
@@ -42,9 +42,8 @@ PATIENCE_PER_PAIR = 6
 LEAST_GAIN = 0.05  # percentage points
 LEAST_RELATIVE_GAIN = 0.01
 CHECKPOINT_EVERY = 64  # steps
-# The mean change of an element in the first step of a round, in units of epsilon. Beyond `_LONG_ROUND` steps, it falls
-# with the square root of the round's length, because the noise of so many steps would erase the earlier rounds.
-_LONGEST_STEP = 0.2
+# Beyond this many steps, the step size falls with the square root of a round's length, because the noise of so many
+# steps would erase the earlier rounds.
 _LONG_ROUND = 256
 
 _PERIODS = range(32, 129)  # the widths in px to which tiles of the image's width are reduced
@@ -200,7 +199,7 @@ class Continuation:
         progress = state["round"] or {"steps": 0, "loss": 0.0, "velocity": torch.zeros(2, 3, *sup.size)}
         progress["velocity"] = progress["velocity"].to(sup.left.device)
         state["round"] = progress
-        first_step_length = _LONGEST_STEP * math.sqrt(min(1, _LONG_ROUND / length))
+        first_step_length = LONGEST_STEP * math.sqrt(min(1, _LONG_ROUND / length))
         while progress["steps"] < length:
             # All starts see the same crops, so that their comparison is less noisy.
             seed = derived_seed(self._seed, "continuation", length, progress["steps"])

@@ -18,6 +18,7 @@ from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.device import forked_random_state
 
 NEARER, FARTHER, EITHER = 1, -1, 0  # the sign of the errors that an ascent seeks
+LONGEST_STEP = 0.2  # the mean change of an element in the first step of a short ascent, in units of epsilon
 _MOMENTUM = 0.9
 _MOST_TIMES_MEAN = 2.0  # no element moves more than this many times as far as the average element
 _GRAY_SHARE = 0.7  # most networks respond mainly to brightness, so the gradient is averaged over the colors this much
