@@ -9,6 +9,7 @@ from typing import Any
 
 import matplotlib
 from matplotlib.artist import Artist
+from matplotlib.backends.backend_agg import RendererAgg
 from matplotlib.figure import Figure
 
 from supcore.errors import SupError
@@ -145,10 +146,11 @@ def series_colors(names: Iterable[str]) -> dict[str, str]:
 
 def _wrap_titles(figure: Figure) -> None:
     """Break titles that are wider than the figure. Matplotlib's own wrapping parses dollar signs as math text."""
+    renderer = RendererAgg(1, 1, figure.dpi)  # a saved figure remembers a renderer of another resolution
     for title in figure.texts:
         lines = title.get_text().splitlines()
         width = max(map(len, lines), default=0)  # in characters
-        while width > 1 and title.get_window_extent().width > 0.97 * figure.bbox.width:
+        while width > 1 and title.get_window_extent(renderer).width > 0.97 * figure.bbox.width:
             width -= 1
             title.set_text("\n".join(textwrap.fill(line, width) for line in lines))
 

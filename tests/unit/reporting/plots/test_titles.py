@@ -1,6 +1,8 @@
 """A title stays inside its figure."""
 
+import numpy as np
 from matplotlib.figure import Figure
+from PIL import Image
 
 from supcore.reporting.plots.style import save_figure
 
@@ -11,4 +13,7 @@ def test_a_long_title_is_wrapped_as_text(tmp_path):
     title = figure.suptitle(text, parse_math=False)
     save_figure(figure, [tmp_path / "figure.png"])
     assert title.get_text().split() == text.split()
-    assert title.get_window_extent().width < figure.bbox.width
+    gray = np.array(Image.open(tmp_path / "figure.png").convert("L"))
+    assert gray[:, [0, 1, -2, -1]].min() == 255
+    save_figure(figure, [tmp_path / "again.png"])
+    assert (tmp_path / "again.png").read_bytes() == (tmp_path / "figure.png").read_bytes()
