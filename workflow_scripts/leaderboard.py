@@ -9,6 +9,7 @@ from supcore.reporting.statistics.summary import read_table
 from supcore.studies.protocol.recorded import settings_of_table
 from supcore.studies.reservations import with_reservations
 from supcore.utils.files import write_json, write_text
+from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job
 
@@ -27,6 +28,7 @@ with job(snakemake) as running:
     print_run(params.attacked)
 
     rows = merged_leaderboard(files.rows) if files.rows else rows_of_transfer_table(files.transfer, params)
+    rows = without_private_paths(rows)
     write_json(snakemake.output.json, rows)
     write_text(
         snakemake.output.page, leaderboard_page(rows, {"Mode": params.mode, **code_version()}, caveat=params.caveat)

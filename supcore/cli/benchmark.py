@@ -214,6 +214,9 @@ def benchmark(
             result = test(
                 model, pairs, name=name, weights=weights, pool=files, progress=say, checkpoint=checkpoint, log=say
             )
+        # Only the written file has placeholders, which must tell the folders of all networks apart.
+        result["target"] = name
+        result["weights"] = weights
         if doubts or doubts_of_pairs:
             result["doubts"] = [*doubts, *doubts_of_pairs, *result.get("doubts", [])]
         if weights and Architecture(network).is_onnx:  # the path of a downloaded file differs between machines

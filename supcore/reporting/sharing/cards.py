@@ -15,6 +15,7 @@ from supcore.evaluation.sup_names import epsilon_text, size_text
 from supcore.networks.loading.finetuning_deltas import BASE
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import sha256
+from supcore.utils.files.private_paths import PathMask
 from supcore.utils.files.tensors import is_safetensors, read_tensors
 from supcore.utils.runtime.provenance import network_options, settings_of
 
@@ -82,10 +83,11 @@ def card(path: str | Path, transfer: str | Path | None = None, terms: str | None
     """
     path = Path(path)
     described = _describe(path)
+    mask = PathMask()
     rows = []
     for name, text in described.facts.items():
         if text:
-            one_line = " ".join(text.split())  # values from a file header may contain line breaks
+            one_line = " ".join(mask.text(text).split())  # values from a file header may contain line breaks
             rows.append(f"| {name} | {_escaped(one_line)} |")
     license_text = terms or "Not stated. Add a license before you share the file."
 
@@ -93,7 +95,7 @@ def card(path: str | Path, transfer: str | Path | None = None, terms: str | None
     parts += ["## Description", "\n".join(["| | |", "|---|---|", *rows])]
     if transfer is not None:
         parts += ["## Measured errors", _measured_errors(path, described.cells, transfer), NOTE_ON_ERRORS]
-    parts += ["## Usage", f"```python\n{described.use}\n```"]
+    parts += ["## Usage", f"```python\n{mask.text(described.use)}\n```"]
     parts += ["## License", _escaped(license_text), described.terms]
     parts += ["## Citation", f"```bibtex\n{PAPER}\n```"]
     return "\n\n".join(parts) + "\n"

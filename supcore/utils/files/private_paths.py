@@ -70,7 +70,7 @@ class PathMask:
 
         text = str(content)
         whole = _WHOLE_PATH.fullmatch(text)
-        if whole:
+        if whole and not text.endswith(")"):  # a name such as `NETWORK (WEIGHTS)` contains two paths
             return (whole["key"] or "") + self.path(whole["path"])
         if text.startswith(("supcore ", "snakemake ")):
             with suppress(ValueError):  # a sentence may have unpaired quotes

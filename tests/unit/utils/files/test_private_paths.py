@@ -27,6 +27,7 @@ def private(tmp_path, monkeypatch):
     [
         ("{private}", "FOLDER1"),
         ("{private}/gone/net.py:build", "FOLDER1/net.py:build"),
+        ("{private}/net.py:build ({private}/a/w.pth)", "FOLDER1/net.py:build (FOLDER2/w.pth)"),
         ("{work}/left/0.png", "left/0.png"),
         ("../secret/0.png", "FOLDER1/0.png"),
         ("~/secret", "FOLDER1"),
