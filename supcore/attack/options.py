@@ -21,7 +21,7 @@ Convergence = Literal["decided", "converged", "growing"]
 
 DECIDED_ERROR = 50.0  # a network with a higher D1, in percent, is broken, and a longer attack changes no conclusion
 # The limit on the steps that continue an attack. It counts steps instead of seconds, so that results are repeatable.
-MOST_FURTHER_STEPS = 17_000
+MOST_FURTHER_STEPS = 18_500
 STILL_GROWING = "the error was still growing when the attack reached its limit, so the worst error may be far higher"
 
 

@@ -19,7 +19,7 @@ def further_steps(effort: float) -> int:
 
     Examples:
         >>> [further_steps(effort) for effort in (0.1, 0.5, 1, 2)]
-        [17, 2125, 17000, 34000]
+        [19, 2312, 18500, 37000]
     """
     return round(MOST_FURTHER_STEPS * min(effort, effort**3))
 

@@ -5,7 +5,7 @@ ascent also settles early on making the scene appear either nearer or farther, a
 readily as with the stronger one. Three *starts* therefore compete: the given tiles, and zero tiles for each direction.
 
 The steps are taken in rounds of doubling length. In each round, the step size falls to zero, and the tiles are then
-validated. The weakest start is dropped after the second round, and again after the third.
+validated. Two starts take the third round, and the weaker of them is dropped as soon as it falls clearly behind.
 
 A guarded network has three more starts, whose first round attacks only its main network or only its fallback. The check
 hides each network at many pixels, so an ascent on the guard alone may miss the weaknesses of either. As with any
@@ -13,9 +13,9 @@ network, only two starts take the third round.
 """
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import torch
 from torch import Tensor
@@ -34,6 +34,9 @@ _OF_GUARD = {"main network": NEARER, "fallback, nearer": NEARER, "fallback, fart
 STARTS = _OF_ANY_NETWORK | _OF_GUARD
 FIRST_ROUND = 64  # steps
 _SHARED_ROUNDS = 2  # the rounds that all starts take; the first round alone ranks them almost at random
+# The second-best start takes further rounds while it has this fraction of the leader's error, since it may end higher.
+_CLOSE = 0.97
+_MOST_ROUNDS_OF_SECOND = 5
 # The error has converged if the latest steps have raised it by less than the sum of the two gains. More pairs take
 # longer to learn from, so the number of these steps grows with the pairs, within `PATIENCE` and `MOST_PATIENCE`.
 PATIENCE = 384
@@ -137,7 +140,7 @@ class Continuation:
             self._begin()
         crop_size = self._crop_size or self._validation.default_crop_size()
         while (convergence := self._reason_to_end()) is None:
-            start, length = self._next_round()
+            start, length = cast(tuple[str, int], self._next_round())
             ascent = ErrorAscent(self._attacked_by(start, length), self._training, self._batch, crop_size)
             self._take_round(ascent, start, length, report)
         return Continued(**state["best"], steps=state["steps"], convergence=convergence)
@@ -158,19 +161,31 @@ class Continuation:
 
     # ---- the schedule, which follows from the errors of the finished rounds ------------------------------------------
 
-    def _next_round(self) -> tuple[str, int]:
-        """Return the start that takes the next round, and the round's number of steps."""
+    def _next_round(self) -> tuple[str, int] | None:
+        """Return the start that takes the next round and the round's number of steps, or None after convergence."""
         errors = self._state["errors"]
         competing = [start for start in STARTS if start in errors]
         finished = 0
-        while True:
+        while competing:
             for start in competing:
                 if len(errors[start]) == finished:
                     return start, FIRST_ROUND * 2**finished
             finished += 1
             if finished >= _SHARED_ROUNDS:
-                competing.sort(key=lambda start: -errors[start][finished - 1])
-                competing = competing[: 2 if finished == _SHARED_ROUNDS else 1]
+                competing = self._remaining({start: errors[start][:finished] for start in competing})
+        return None
+
+    def _remaining(self, errors: Mapping[str, Sequence[float]]) -> list[str]:
+        """Return the starts that take another round, given their D1 in percent after each of the same rounds."""
+        leader, *others = sorted(errors, key=lambda start: -errors[start][-1])
+        finished = len(errors[leader])
+        remaining = [leader]
+        for second in others[:1]:
+            is_close = errors[second][-1] >= _CLOSE * errors[leader][-1]
+            if finished == _SHARED_ROUNDS or (is_close and finished < _MOST_ROUNDS_OF_SECOND):
+                remaining.append(second)
+        patience = min(max(PATIENCE, PATIENCE_PER_PAIR * len(self._training) // self._batch), MOST_PATIENCE)
+        return [start for start in remaining if not _has_stopped_growing(errors[start], patience)]
 
     def _attacked_by(self, start: str, length: int) -> Sequence[StereoNetwork]:
         """Return the networks whose gradients a start follows in a round of this length."""
@@ -182,10 +197,10 @@ class Continuation:
     def _reason_to_end(self) -> Convergence | None:
         if self._state["best"]["error"] > DECIDED_ERROR:
             return "decided"
-        start, length = self._next_round()
-        patience = min(max(PATIENCE, PATIENCE_PER_PAIR * len(self._training) // self._batch), MOST_PATIENCE)
-        if _has_stopped_growing(self._state["errors"][start], patience):
+        next_round = self._next_round()
+        if next_round is None:
             return "converged"
+        _, length = next_round
         finished_steps = self._state["round"]["steps"] if self._state["round"] else 0
         if self._state["steps"] - finished_steps + length > self._most_steps:
             return "growing"
