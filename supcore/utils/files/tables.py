@@ -1,10 +1,11 @@
-"""Read text tables and lists, or name the cause if a file is none."""
+"""Read text tables and lists in the various formats that editors and spreadsheets produce."""
 
 import csv
 import math
 import re
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from functools import cached_property
 from io import StringIO
 from pathlib import Path
 
@@ -12,12 +13,22 @@ from supcore.errors import SupError, file_errors, sanitized
 from supcore.utils.files import require_regular
 
 LARGEST = 256 * 2**20  # bytes; enough for a table of a million pairs
+# The magic bytes of common binary formats, and their descriptions for error messages.
+_BINARY = {b"PK\x03\x04": "a spreadsheet or an archive", b"\xd0\xcf\x11\xe0": "a spreadsheet", b"%PDF": "a PDF"}
 _SEPARATORS = {",": "commas", ";": "semicolons", "\t": "tabs", " ": "spaces"}
-_FILE_SUFFIX = re.compile(r"\.[A-Za-z]\w*$")
+_LATEST_HEADING = 10  # the number of non-empty lines that are searched for the header
+_FILE_SUFFIX = re.compile(r"\.[a-z]\w*$")
 
 _MISSING = {"", "-", "–", "—", "n/a", "na", "nan", "none", "null"}
 _COUNTS = ("n_images", "training_samples", "seed", "step")  # columns that must contain integers
-_GROUPED = re.compile(r"[-+]?[1-9]\d{0,2}[.,]\d{3}")  # such as 4,370, whose comma may separate thousands
+# A number whose commas or points may be thousands separators: 4,370 or 1.234.567 or 1,234.5. The groups capture the
+# thousands separator and, if present, the decimal separator.
+_GROUPED = re.compile(r"[-+]?[1-9]\d{0,2}([.,])\d{3}(?:\1\d{3})*(?:(?!\1)([.,])\d+)?")
+# A number whose comma or point must be a decimal separator: 30,5 or 0.125 or 3,1416. The group captures the separator.
+_DECIMAL = re.compile(r"[-+]?(?:0?|\d+(?=[.,](?:\d\d?|\d{4,})$))([.,])\d+")
+
+
+# ---- text ------------------------------------------------------------------------------------------------------------
 
 
 def read_text(path: str | Path) -> str:
@@ -35,12 +46,16 @@ def read_text(path: str | Path) -> str:
             )
         content = Path(path).read_bytes()
 
+    for beginning, kind in _BINARY.items():
+        if content.startswith(beginning):
+            raise SupError(f"{path}: is {kind}; save it as text, or as CSV if it is a table")
+
     is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))
     with suppress(UnicodeDecodeError):
         text = content.decode("utf-16" if is_utf16 else "utf-8-sig")
         if "\0" not in text:
             return text
-    raise SupError(f"{path}: is not text in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'")
+    raise SupError(f"{path}: is not in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'")
 
 
 def read_lines(path: str | Path) -> dict[int, str]:
@@ -63,41 +78,77 @@ def spreadsheet_text(text: str) -> str:
     return f"'{text}" if text.startswith(("=", "+", "-", "@", "\t")) else text
 
 
+# ---- tables ----------------------------------------------------------------------------------------------------------
+
+
 class Table(dict[int, dict[str, str]]):
     """The rows of a table, keyed by line number. Each row maps lowercase column names to cells.
 
     Args:
         path: path of the file, for messages.
+        separator: the character between the cells.
     """
 
-    def __init__(self, path: str | Path) -> None:
+    def __init__(self, path: str | Path, separator: str) -> None:
         super().__init__()
         self.path = path
+        self.separator = separator
 
     def number(self, line: int, column: str) -> float | None:
-        """Parse the number in a cell, which may have a decimal comma. Return None for an empty or "n/a" cell.
+        """Parse the number in a cell, accepting common locale formats. Return None for an empty or "n/a" cell.
 
         Raises:
-            SupError: the cell is not a number, or may have a separator of thousands.
+            SupError: the cell is not a number, or its comma or point could be a thousands or a decimal separator.
         """
         cell = self[line][column]
         if cell.lower() in _MISSING:
             return None
 
+        # Remove spaces and apostrophes that serve as thousands separators.
+        without_spaces = re.sub("(?<=[0-9])[ '’\xa0\u202f](?=[0-9]{3})", "", cell)
         is_count = column in _COUNTS
-        has_commas = any(re.fullmatch(r"[-+]?\d+,\d+", other) for other in self[line].values())
-        is_ambiguous = _GROUPED.fullmatch(cell) and (is_count or has_commas)
         with suppress(ValueError):
-            number = float(cell.replace(",", "."))
-            if math.isfinite(number) and not is_ambiguous and (number.is_integer() or not is_count):
+            number = float(self._with_decimal_point(without_spaces))
+            if math.isfinite(number) and (number.is_integer() or not is_count):
                 return number
 
-        expected = "a whole number" if is_count else "a number with a decimal point"
-        raise SupError(f"{self.path}: line {line}: {column} is {cell!r}; write {expected}, without separators")
+        expected = "a whole number without separators" if is_count else "a number with a decimal point"
+        raise SupError(f"{self.path}: line {line}: {column} is {cell!r}; write {expected}")
+
+    def _with_decimal_point(self, number: str) -> str:
+        """Convert a number to Python syntax, or return an empty string if its comma or point is ambiguous."""
+        grouped = _GROUPED.fullmatch(number)
+        if grouped is None:
+            return number.replace(",", ".")
+
+        sign, decimal_sign = grouped.groups()
+        if decimal_sign or number.count(sign) > 1:
+            return number.replace(sign, "").replace(",", ".")
+
+        # A single separator before three digits, as in 4,370, is ambiguous. Infer its meaning from the other cells.
+        decimal_signs = self._decimal_signs
+        if len(decimal_signs) > 1:
+            return ""
+        if not decimal_signs and sign == self.separator:
+            return ""
+        if decimal_signs and sign not in decimal_signs:
+            return number.replace(sign, "")
+        return number.replace(",", ".")
+
+    @cached_property
+    def _decimal_signs(self) -> set[str]:
+        """The decimal separators that the table uses in unambiguous numbers, such as 30,5 and 0.125."""
+        signs = set()
+        for row in self.values():
+            for cell in row.values():
+                decimal = _DECIMAL.fullmatch(cell)
+                if decimal:
+                    signs.add(decimal[1])
+        return signs
 
 
 def read_rows(path: str | Path, required: Collection[str], files: Sequence[str] = ()) -> Table:
-    """Read a table whose first line contains the names of its columns.
+    """Read a table from a CSV file or a similar text file.
 
     Separators are commas, semicolons, tabs or spaces. Column names are case-insensitive. Spaces around cells, empty
     rows and empty columns are ignored.
@@ -111,28 +162,74 @@ def read_rows(path: str | Path, required: Collection[str], files: Sequence[str] 
         SupError: the file is not a valid table. The message states the missing column or the invalid line.
     """
     text = read_text(path)
-    first_line = text.lstrip(" ,;\t\r\n").partition("\n")[0]
-    separator = max(",;\t", key=first_line.count)
-    if separator not in first_line:
-        separator = " "
-    rows = _read_csv(path, text, separator)
+    lines = [line for line in text.splitlines() if line.strip(" ,;\t")]
+    columns, separator = _find_columns(lines, required)
+    has_names = True
 
-    first_cells = next(iter(rows.values()), [])
-    if files and first_cells and all(_FILE_SUFFIX.search(cell) for cell in first_cells if cell):
-        columns = list(files[: sum(map(bool, first_cells))])
-    else:
-        columns = [cell.lower() for cell in first_cells]
-        rows.pop(min(rows, default=0), None)
+    # If no required column was found, the file may be a headerless list whose first line contains file paths.
+    if files and not any(name in columns for name in required):
+        separator_of_files = _separator_of_files(lines, len(required))
+        if separator_of_files:
+            separator = separator_of_files
+            columns = list(files[: len(_split(lines[0], separator))])
+            has_names = False
     _check_columns(path, columns, required)
 
-    table = Table(path)
-    for line, cells in rows.items():
+    table = Table(path, separator)
+    is_below_names = not has_names
+    for line, cells in _read_csv(path, text, separator):
+        if not is_below_names:
+            is_below_names = [cell.lower() for cell in cells] == columns
+            continue
+        if not any(cells):
+            continue
         if any(cells[len(columns) :]):
             kind = _SEPARATORS[separator]
             raise SupError(f"{path}: line {line} has more cells than there are columns; put text with {kind} in quotes")
         cells += [""] * (len(columns) - len(cells))
         table[line] = {name: cell for name, cell in zip(columns, cells, strict=False) if name}
+    if not is_below_names:
+        raise SupError(f"{path}: the names of its columns are not on a line of their own; save the table as CSV")
     return table
+
+
+def _find_columns(lines: Sequence[str], required: Collection[str]) -> tuple[list[str], str]:
+    """Find the header line, and return its column names and its separator.
+
+    Exported tables may have a title or a line such as ``sep=;`` above the header. Therefore, the combination of line
+    and separator that yields the most required column names is used.
+    """
+    best_columns: list[str] = []
+    best_separator = ","
+    most_required = -1
+    for line in lines[:_LATEST_HEADING]:
+        for separator in _SEPARATORS:
+            if separator == " " and re.search("[,;\t]", line):
+                continue  # this line has another separator, so its spaces are part of the column names
+            columns = _split(line, separator)
+            required_count = len(set(required) & set(columns))
+            if required_count > most_required:
+                best_columns = columns
+                best_separator = separator
+                most_required = required_count
+    return best_columns, best_separator
+
+
+def _separator_of_files(lines: Sequence[str], fewest: int) -> str | None:
+    """Return the separator that splits the first line into at least ``fewest`` file names, or None if none does."""
+    if not lines:
+        return None
+    for separator in _SEPARATORS:
+        cells = _split(lines[0].rstrip(" ,;\t"), separator)
+        if len(cells) >= fewest and all(_FILE_SUFFIX.search(cell) for cell in cells):
+            return separator
+    return None
+
+
+def _split(line: str, separator: str) -> list[str]:
+    beginning = line[:100_000]  # the csv module rejects very long cells, and headers are never that long
+    reader = csv.reader([beginning], delimiter=separator, skipinitialspace=True)
+    return [cell.strip().lower() for cell in next(reader, [])]
 
 
 def _check_columns(path: str | Path, columns: Sequence[str], required: Collection[str]) -> None:
@@ -144,21 +241,20 @@ def _check_columns(path: str | Path, columns: Sequence[str], required: Collectio
         present = sanitized(", ".join(name for name in columns if name), 200)
         raise SupError(
             f"{path}: no column {listed} in the first line, which has: {present or 'nothing'}; "
-            "rename its columns, remove any lines above them, or choose another file"
+            "rename its columns, or choose another file"
         )
     for name in columns:
         if name and columns.count(name) > 1:
             raise SupError(f"{path}: two columns are called {name}; rename or remove one")
 
 
-def _read_csv(path: str | Path, text: str, separator: str) -> dict[int, list[str]]:
-    """Parse CSV text into the cells of each row that is not empty, keyed by line number."""
+def _read_csv(path: str | Path, text: str, separator: str) -> list[tuple[int, list[str]]]:
+    """Parse CSV text into a list of (line number, cells) tuples."""
     reader = csv.reader(StringIO(text, newline=""), delimiter=separator, skipinitialspace=True, strict=True)
-    rows = {}
+    rows = []
     try:
         for cells in reader:
-            if any(cell.strip() for cell in cells):
-                rows[reader.line_num] = [cell.strip() for cell in cells]
+            rows.append((reader.line_num, [cell.strip() for cell in cells]))
     except csv.Error as error:
         raise SupError(f"{path}: line {reader.line_num} cannot be read ({error}); save the table as CSV") from error
     return rows

@@ -332,7 +332,7 @@ def test_backslashes_in_tables_and_exclusion_lists_are_read_as_slashes(root, tou
         ("left,right\na.png,b.png\n./a.png,c.png\n", "line 3 repeats the left image of an earlier line; list"),
         ("left,right\na.png,a.png\n", "line 2 has the same image as left and right"),
         ("left,right\n\na.png,none.png\n", "line 3: .*none.png not found; correct the path"),
-        ('"Pairs of\nleft,right\n"\na.png,b.png\n', "no column left, right in the first line"),
+        ('"Pairs of\nleft,right\n"\na.png,b.png\n', "the names of its columns are not on a line of their own; save"),
     ],
 )
 def test_the_error_for_an_invalid_table_names_the_line_or_column(root, table, text, message):

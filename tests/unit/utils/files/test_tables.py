@@ -37,6 +37,8 @@ def table(tmp_path):
         TABLE.replace("b/2L.png", '"b/2L.png"'),
         TABLE.replace("\n", ",,\n"),
         f",,\n{TABLE}\n,,\n",
+        f"sep=;\n{TABLE.replace(',', ';')}",
+        f"Pairs of Monday\n\n{TABLE}",
     ],
 )
 def test_every_spelling_is_the_same_table(table, content):
@@ -55,10 +57,9 @@ def test_rows_are_named_by_their_line(table):
         ("", "no column left, right in the first line, which has: nothing"),
         ("left,right,LEFT\na,b,c", "two columns are called left"),
         ("left,right\na,b,c", "line 2 has more cells than there are columns; put text with commas in quotes"),
-        (f"Monday\n\n{TABLE}", "in the first line, which has: monday; rename its columns, remove any lines above"),
-        (b"PK\x03\x04\x14\0", "is not text in UTF-8"),
-        (b"left\0right", "is not text in UTF-8"),
-        (TABLE.encode("cp1252"), "is not text in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'"),
+        (b"PK\x03\x04...", "is a spreadsheet or an archive; save it as text, or as CSV if it is a table"),
+        (b"left\0right", "is not in UTF-8"),
+        (TABLE.encode("cp1252"), "is not in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'"),
         (f"left,right\n{'a' * 200_000}", "line 2 cannot be read .field larger than field limit"),
     ],
 )
@@ -94,21 +95,39 @@ def test_lists_may_have_comments(table):
         ("1e-4", 1e-4),
         ("n/a", None),
         ("", None),
-        ("4.370", 4.37),
+        ("1.234,5", 1234.5),
+        ("1,234,567.8", 1234567.8),
+        ("4 370", 4370),
+        ("4'370.5", 4370.5),
+        ("1\u202f000", 1000),
     ],
 )
-def test_numbers_may_have_a_decimal_comma(table, text, value):
+def test_numbers_may_have_a_decimal_comma_and_thousands(table, text, value):
     assert read_rows(table(f'name,mean\na,"{text}"'), ("mean",)).number(2, "mean") == value
 
 
 @pytest.mark.parametrize(
-    ("column", "cell"),
-    [("n_images", "4.370"), ("step", "14.000"), ("sd", "4,370"), ("sd", "1.234,5"), ("sd", "4.370"), ("sd", "inf")],
+    ("content", "value"),
+    [
+        ("mean;n_images\n30,5;4.370", 4370),  # other numbers tell what a sign means
+        ("mean\tn_images\n30.5\t4,370", 4370),
+        ("mean;sd\n30,5;4,370", 4.37),
+        ("mean;sd\n3;4,370", 4.37),
+        ("mean,sd\n3,4.370", 4.37),
+        ('mean,sd\n3,"4,370"', "sd is '4,370'; write a number with a decimal point"),
+        ("mean;sd;eps\n30,5;4.370;0.02", "sd is '4.370'; write a number"),
+        ("mean;n_images\n3;4.370", "n_images is '4.370'; write a whole number without separators"),
+        ("mean,sd\n3,inf", "sd is 'inf'; write a number"),
+    ],
 )
-def test_a_number_that_may_have_a_separator_of_thousands_is_refused(table, column, cell):
-    rows = read_rows(table(f"mean;{column}\n30,5;{cell}"), ("mean",))
-    with pytest.raises(SupError, match=rf"table\.csv: line 2: {column} is '{cell}'; write .* without separators"):
-        rows.number(2, column)
+def test_a_sign_that_may_separate_thousands_is_understood_or_refused(table, content, value):
+    rows = read_rows(table(content), ("mean",))
+    column = [*rows[2]][1]
+    if isinstance(value, str):
+        with pytest.raises(SupError, match=rf"table\.csv: line 2: {value}"):
+            rows.number(2, column)
+    else:
+        assert rows.number(2, column) == value
 
 
 @pytest.mark.parametrize("separator", " ,;\t")
