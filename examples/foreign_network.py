@@ -4,8 +4,8 @@ Then every command takes it::
 
     supcore benchmark --open-data --network foreign_network.py:build --option values=0..255 --weights checkpoint.pth
 
-Its finest output and the multiple of its sides are probed, and printed. The range of its images can only be guessed, so
-give it. You need a subclass such as ``Wrapped`` only for a loss of your own.
+Its finest output and the multiple of its sides are probed, and printed. The range of its images can rarely be detected,
+so give it. You need a subclass such as ``Wrapped`` only for a loss of your own.
 """
 
 from dataclasses import dataclass
@@ -29,12 +29,12 @@ class BlockMatcher(nn.Module):
     def __init__(self, disparities: int) -> None:
         super().__init__()
         self.disparities = disparities
-        self.filters = nn.Conv2d(3, 8, kernel_size=5, padding=2)
+        self.filters = nn.Conv2d(3, 8, kernel_size=5, padding=2, padding_mode="replicate")
 
     def forward(self, left: Tensor, right: Tensor) -> Tensor:
         """Disparity in pixels, N×H×W, of N×3×H×W images in 0 … 255."""
         left_features, right_features = self.filters(left), self.filters(right)
-        shifted = F.pad(right_features, (self.disparities - 1, 0))
+        shifted = F.pad(right_features, (self.disparities - 1, 0, 0, 0), mode="replicate")
         width = left.shape[-1]
         views = [shifted[..., self.disparities - 1 - d :][..., :width] for d in range(self.disparities)]
         costs = torch.stack([(left_features - view).abs().mean(dim=1) for view in views], dim=1)

@@ -291,3 +291,11 @@ def test_weights_that_are_a_difference_follow_their_file(tmp_path):
     shutil.rmtree(folder)
     project.delete("weights")
     assert project.plan("results/weights/own/mine.safetensors").rules == {"released_weights": 1}
+
+
+def test_a_sup_is_not_tested_on_its_training_pairs(tmp_path):
+    project = Project(tmp_path, test_frames="1:")
+    project.more = {"despite_doubts": False}
+    refused = project.run("--dry-run")
+    assert refused.returncode != 0
+    assert "config key sups.training: SUPs are optimized on these pairs" in refused.stdout

@@ -41,6 +41,7 @@ MOST_DIFFERENCE_IN_A_BATCH = 0.01  # tolerated mean difference in px between bat
 # A smaller padding unit is rejected if it changes the predictions by this multiple of the change under any larger unit.
 _MOST_CHANGE_BY_PADDING = 1.5
 _NEGLIGIBLE_CHANGE = 0.01  # the mean change in px that is always tolerated
+_WRONG_RANGE = 1.5  # a declared input range is wrong if its error is this multiple of the error with another range
 Size = tuple[int, int]
 
 
@@ -234,7 +235,7 @@ def _fitted(pair: KnownPair, size: Size) -> KnownPair:
 
 
 def check_declarations(network: StereoNetwork) -> None:
-    """Warn if a user's subclass is clearly more accurate on a real image with another input range or output map."""
+    """Report if a user's subclass is clearly more accurate on a real image with another input range or output map."""
     if network.target_only:
         return
 
@@ -245,12 +246,13 @@ def check_declarations(network: StereoNetwork) -> None:
     pair, _ = known_pairs(tuple(network.fixed_image_size or FREE_SIZE))
     input_convention = InputConvention("inputs", "0..1")
     declared = [(view - network._mean.cpu()) / network._std.cpu() for view in (pair.left, pair.right)]
+    failed_checks = []
     # Ignore errors: real failures recur on the user's own pairs, and a nested supcore network rejects other ranges.
     with evaluation_mode(network), suppress(SupError):
         errors = [pair.error(maps) for maps in code.run(declared) if maps.shape == pair.truth.shape]
         if min(errors) < min(UNRELATED_ERROR, errors[0] / SAME_OUTPUT):
             text = f"its first map is {errors[0]:.2f} px off on a real image, and a later one {min(errors):.2f} px"
-            report_failed_checks(FailedCheck(f"{code.path}: {text}; return the finest map first from estimate"))
+            failed_checks.append(FailedCheck(f"{code.path}: {text}; return the finest map first from estimate"))
 
         by_range = {}
         for values in RANGES:
@@ -259,4 +261,6 @@ def check_declarations(network: StereoNetwork) -> None:
         best = min(by_range, key=by_range.__getitem__)
         if by_range[best] < min(UNRELATED_ERROR, errors[0] / RIVAL):
             text = f"is {errors[0]:.2f} px off on a real image, and {by_range[best]:.2f} px with the range {best}"
-            report_failed_checks(FailedCheck(f"{code.path}: {text}; check its image_mean and image_std"))
+            is_wrong = errors[0] > _WRONG_RANGE * by_range[best]
+            failed_checks.append(FailedCheck(f"{code.path}: {text}; check its image_mean and image_std", is_wrong))
+    report_failed_checks(*failed_checks)

@@ -208,7 +208,7 @@ class build(StereoNetwork):
 @pytest.mark.parametrize(("top", "order", "words"), [(255, 1, []), (1, 1, ["image_std"]), (255, -1, ["map first"])])
 def test_a_subclass_is_warned_of_wrong_declarations(top, order, words):
     network = load_pretrained(repository("theirs", build=SUBCLASS.format(top=top, order=order)), "trained.pth")
-    with noting_doubts() as doubts:
+    with noting_doubts(despite_doubts=True) as doubts:
         check_conventions(network)
     assert len(doubts) == len(words)
     assert all(word in doubt for word, doubt in zip(words, doubts, strict=True))
