@@ -31,7 +31,7 @@ class Plain(torch.nn.Module):
         return (F.softmax(-30 * F.avg_pool2d(costs, 3, 1, 1), 1) * torch.arange(6.0).view(1, -1, 1, 1)).sum(1)
 
 def build():
-    return Plain()
+    return Plain(), {"values": "0..1"}
 """
 
 

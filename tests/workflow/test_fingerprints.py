@@ -299,3 +299,13 @@ def test_a_sup_is_not_tested_on_its_training_pairs(tmp_path):
     refused = project.run("--dry-run")
     assert refused.returncode != 0
     assert "config key sups.training: SUPs are optimized on these pairs" in refused.stdout
+
+
+def test_reported_pairs_select_no_sup_but_can_be_evaluated_clean(tmp_path):
+    project = Project(tmp_path)
+    sups = project.config()["sups"] | {"validation": {"dataset": "mine", "split": "test"}}
+    project.more = {"sups": sups | {"step_rule": "multistart", "steps": 144}}
+    assert "evaluate_clean" in project.plan("results/evaluations/mine/own/mine/clean.csv").rules
+    refused = project.run("--dry-run")
+    assert refused.returncode != 0
+    assert "sups.validation: with multistart, these pairs are used to select the SUP" in refused.stdout

@@ -143,6 +143,7 @@ def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[s
         of_best = _Sizes(best[0].entries)
         alike = [each for each in candidates if sizes.covers_most(each) or of_best.covers_most(each)]
         _doubt_other_weights(path, best[0], alike)
+        _doubt_prefixed_weights(path, best[0], expected)
     return best[0]
 
 
@@ -261,10 +262,22 @@ def _doubt_other_weights(path: str | Path, taken: Candidate, candidates: Sequenc
         if differs[id(candidate.entries)] and candidate.place:
             others.append(candidate)
     if others:
-        names = _listed(each.name for each in (taken, *others))
+        names = _listed(each.name or "the top level" for each in (taken, *others))
         remedy = advice(python="the argument key", command="--key", configuration="key next to the file")
         text = f"{path}: contains several sets of weights, {names}; choose one with {remedy}"
         report_failed_checks(FailedCheck(text, is_strong=True))
+
+
+def _doubt_prefixed_weights(path: str | Path, taken: Candidate, expected: Mapping[str, Any]) -> None:
+    """Report a failed check if a state dict repeats its weights under a prefix that the network lacks, such as ema."""
+    modules = {part for name in expected for part in name.split(".")}
+    for prefix in dict.fromkeys(name.partition(".")[0] for name in taken.entries):
+        if prefix in modules:
+            continue
+        inner = Candidate((*taken.place, prefix), below(f"{prefix}.", taken.entries))
+        outer = {name: taken.entries[name] for name in inner.entries if name in taken.entries}
+        if _Sizes(expected).covers_most(replace(taken, entries=outer)):
+            _doubt_other_weights(path, replace(taken, entries=outer), [inner])
 
 
 def _top_level_keys(content: Any) -> Iterable[Any]:

@@ -18,7 +18,6 @@ from supcore.networks.registry import NETWORKS
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.options import check_names
-from supcore.workflow.checks.selection_leakage import selection_conflicts
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
@@ -37,7 +36,6 @@ def check_plan(plan: Plan) -> None:
     _check_sups(plan)
     _check_recipes(plan)
     _check_evaluation(plan)
-    _check_selection(plan)
     _check_printed_names(plan)
     _check_studies(plan)
 
@@ -56,13 +54,6 @@ def _check_tall(plan: Plan, key: str, source: str, dataset: str) -> None:
             f"config key {key}: the tall SUPs of {source} do not fit the image size of {dataset}; remove the source "
             "or the dataset from this study"
         )
-
-
-def _check_selection(plan: Plan) -> None:
-    """Reject SUP selection on reported pairs. If finished SUPs may exist, defer the check until jobs are planned."""
-    for source, conflict in selection_conflicts(plan).items():
-        if not plan.is_stored(f"sups/{source}") and not os.path.isdir(f"{plan._shared}/sups/{source}"):  # noqa: PTH112
-            raise SupError(conflict.as_error())
 
 
 def _check_printed_names(plan: Plan) -> None:

@@ -83,14 +83,16 @@ def declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | 
 
 
 @_cached_in_folder
-def saved_options(architecture: str, path: str, record: str, registry: str, as_published: bool) -> dict[str, Any]:
+def saved_options(
+    architecture: str, path: str, record: str, registry: str | None, as_published: bool
+) -> dict[str, Any]:
     """Return the non-default options that a weights file stores, or that it needs as a copy of pretrained weights.
 
     Args:
         architecture: the network that the file is loaded into.
         path: the weights file, or an ONNX file.
         record: the metadata file of the converted weights, which provides the options if the file is missing.
-        registry: the path of the weights registry.
+        registry: the path of the weights registry; None for the library's.
         as_published: whether pretrained weights run as in the paper's code.
     """
     file = Path(resolve_path(path))

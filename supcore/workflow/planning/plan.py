@@ -139,7 +139,7 @@ class Plan:
             records = [f"{folder}/weights/{network}/{weights}.json" for folder in (self._shared, *self._stored_runs)]
             record = next(filter(os.path.exists, records), records[0])
             saved = saved_options(
-                self.architecture(network), file, record, self.config["weights_registry"], as_published
+                self.architecture(network), file, record, self.config.get("weights_registry"), as_published
             )
         spec = resolve(
             self._architecture(network),

@@ -41,7 +41,7 @@ def test_a_module_in_training_is_left_as_it_was(layer, wrapped):
 
     network = from_module(wrapped(module), **OPTIONS)
     sup = make_sup(network, PAIRS, size=(16, 16), steps=2, progress=False)
-    evaluate_pairs(network, sup, [(IMAGES[0].flip(1), IMAGES[0].flip(1))])
+    evaluate_pairs(network, sup, [IMAGES.flip(2).unbind()])
     prediction = network.predict(IMAGES, IMAGES)
 
     assert all(value.equal(before.state_dict()[name]) for name, value in module.state_dict().items())

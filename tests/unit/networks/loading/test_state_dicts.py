@@ -262,7 +262,7 @@ def test_a_nested_alternative_must_be_chosen(read):
 @pytest.mark.parametrize("place", ["state_dict", "net"])
 def test_an_unreadable_weight_is_an_error_and_no_reason_to_take_others(read, value, what, place):
     with pytest.raises(SupError, match=rf"conv\.bias is {what}"):
-        read({place: WEIGHTS | {"conv.bias": value}, "backup": {"ema": OTHER_WEIGHTS}})
+        read({place: WEIGHTS | {"conv.bias": value}, "backup": {"ema": OTHER_WEIGHTS}}, USUAL_ENTRY)
 
 
 # ---- pickled modules -------------------------------------------------------------------------------------------------

@@ -342,7 +342,7 @@ def test_pairs_are_brought_to_a_fixed_size_and_open_sides_take_any(matcher, tmp_
         return 2 * F.interpolate(match(*(F.avg_pool2d(view, 2) for view in views)), scale_factor=2.0)
 
     axes = {"input_names": ["l", "r"], "dynamic_axes": {name: {2: "h", 3: "w"} for name in "lr"}}
-    network = build_network(export(halved, [COLOR, COLOR], tmp_path / "open.onnx", **axes))
+    network = build_network(export(halved, [COLOR, COLOR], tmp_path / "open.onnx", **axes), values="0..1")
     assert (network.predict(left, right) - halved(left, right)).abs().median() < 0.2
     assert gradient(network, left[..., :100, :150], right[..., :100, :150]).any()
 

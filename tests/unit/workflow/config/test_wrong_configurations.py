@@ -110,11 +110,6 @@ WRONG_VALUES = [
         ".lines.network: a fixed pattern accepts",
     ),
     ("sups.sources", {"lines": {"pattern": {"period": 8, "rows": 1}}}, ".lines.pattern: specify period and offset"),
-    (
-        "sups.sources",
-        {"psmnet": {"second_start": True, "validation": {"dataset": "street", "split": "test"}}},
-        ".psmnet.validation: with second_start, these pairs are used to select the SUP, … reported split street/test; ",
-    ),
     ("sups.sources", {"psmnet": {"stripes": 9, "steps": 5}}, ".psmnet.steps: … not to stripes; remove this key"),
     ("sups.sources", {"psmnet": {"stripes": 9, "snapshots": [1]}}, ".psmnet: … has no snapshots; set snapshots: []"),
     (
