@@ -73,10 +73,9 @@ def test_resized_pairs_and_ground_truth_beyond_the_range_are_named(cache, caplog
     assert "raise its option max_disparity" in caplog.text
 
 
-def test_a_scale_applies_to_a_data_set(cache, caplog):
+def test_a_scale_applies_to_a_data_set(cache):
     command = ("evaluate", *SGM, "--dataset", "eth3d", "--cache", cache, "--image-size", "stored")
-    supcore(*command, "--disparity-scale", 2)
-    assert "only if it is multiplied by 2;" in caplog.text
+    assert "only if it is multiplied by 2;" in refused(*command, "--disparity-scale", 2)
     own = ["--dataset", "pairs", "--root", STREETS, "--layout-option", "disparity=disparity"]
     own += ["--layout-option", "disparity_scale=256", "--disparity-scale", 128]
     assert "differs from --layout-option disparity_scale" in refused("evaluate", *SGM, *own)
@@ -92,7 +91,9 @@ def test_images_alone_are_attacked_from_their_archive_and_evaluated_on_request(c
     with safe_open(sup, "np") as file:
         assert "[64, 128]" in str(file.metadata()), "whole tiles of the smaller pair"
     assert "unpack two_view_training_gt.7z" in refused("evaluate", *SGM, *images, "--sup", sup)
-    assert "clean prediction" in supcore("evaluate", *SGM, *images, "--sup", sup, "--layout-option", "disparity=")
+    command = ("evaluate", *SGM, *images, "--sup", sup, "--layout-option", "disparity=")
+    assert "was optimized on 2 of these 2 pairs" in refused(*command)
+    assert "clean prediction" in supcore(*command, "--despite-doubts")
 
 
 def test_a_copy_in_the_working_directory_is_used(cache, tmp_path, monkeypatch):
