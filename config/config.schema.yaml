@@ -711,11 +711,6 @@ properties:
                 Perturbation bounds, for images in [0, 1]. One of them is drawn at random for each perturbed crop. The
                 default is that of `supcore defend`.
               $ref: "#/$defs/epsilons"
-            ascents:
-              description: >-
-                If `true`, most pauses attack by gradient ascent on the error, toward nearer and farther disparities in
-                turn. `supcore defend --guard` uses these attacks. The default is `false`.
-              type: boolean
             attacks:
               description: Number of pauses in which the network is attacked. The default grows with the number of steps.
               type: integer

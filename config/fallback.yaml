@@ -44,8 +44,7 @@ networks:
     options: {max_disparity: 128}  # a short range trains faster, and the weights fit every range
     weights:
       clean: {train: clean, seed: 0}
-      halfway: {finetune: halfway, seed: 0}
-      robust: {finetune: robust, seed: 1}
+      robust: {finetune: robust, seed: 0}
 
 training:
   clean:
@@ -69,7 +68,7 @@ training:
     learning_rate: 0.005
 
 finetuning:
-  halfway: &halfway
+  robust:
     <<: *common
     start: {network: fallback, weights: clean}
     validation: {dataset: kitti2015, split: validation}
@@ -77,13 +76,6 @@ finetuning:
     steps: 8000
     learning_rate: 0.003
     alternating: {attacks: 120}
-  # The guard hides most of the fallback's clean error, so this stage can use stronger perturbations.
-  robust:
-    <<: *halfway
-    start: {network: fallback, weights: halfway}
-    steps: 3200
-    probability: 0.9
-    alternating: {attacks: 112, ascents: true, epsilons: [0.02, 0.024, 0.028]}
 
 evaluation:
   datasets:

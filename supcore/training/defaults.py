@@ -34,20 +34,15 @@ class Settings:
     epsilons: tuple[float, ...] = (0.018, 0.021, 0.024)
     clean_share: float = 0.15
     original_share: float = 0.0
-    ascents: bool = False
 
 
 FOR_SMALL = Settings(steps=4000)
 FOR_LARGE = Settings(steps=2000)
-# As in the last stage of config/fallback.yaml. Weaker attacks would undo a part of that stage.
-FOR_FALLBACK = Settings(3200, learning_rate=0.003, epsilons=(0.02, 0.024, 0.028), clean_share=0.1, ascents=True)
 
 
-def default_settings(parameter_count: int, thorough: bool = False, *, is_fallback: bool = False) -> Settings:
-    """Return the default settings for a network with this many parameters, or for a guard's fallback."""
+def default_settings(parameter_count: int, thorough: bool = False) -> Settings:
+    """Return the default settings for a network with this many parameters."""
     settings = FOR_SMALL if parameter_count < SMALL else FOR_LARGE
-    if is_fallback:
-        settings = FOR_FALLBACK
     rate = min(settings.learning_rate, RATE_SCALE / max(1, parameter_count) ** 0.5)
     steps = THOROUGH * settings.steps if thorough else settings.steps
     return replace(settings, steps=steps, learning_rate=float(f"{rate:.1g}"))

@@ -154,7 +154,7 @@ def defend(
         held_out = _held_out_count(held_out, len(dataset))
         training, checked, size = _split(dataset, held_out)
         parameter_count = sum(parameter.numel() for parameter in trained.parameters())
-        settings = replace(default_settings(parameter_count, thorough, is_fallback=trained is not network), **given)
+        settings = replace(default_settings(parameter_count, thorough), **given)
         _check_inputs(network, training, checked, _crop_size(trained, size, 0))
         large = _large_disparity(unguarded(network), training)
         if isinstance(network, GuardedNetwork):
@@ -303,9 +303,7 @@ def _training_options(
 
 def _extension(settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
     """Build the training extension that perturbs the crops. It does not blend the weights, because the check does."""
-    return AlternatingFinetuning(
-        settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say, ascents=settings.ascents
-    )
+    return AlternatingFinetuning(settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say)
 
 
 def _check_inputs(

@@ -138,7 +138,7 @@ def defend(output: Path, **given: Any) -> None:
     NAME.rejected.safetensors.
 
     With --guard, the network stays unchanged and only labels the pairs. The command trains and writes the guard's
-    fallback, which other commands accept as --guard FILE. The fallback has default settings of its own.
+    fallback, which other commands accept as --guard FILE.
 
     At the end, the command attacks the network with a new SUP and with new stripes, and prints the errors before and
     after fine-tuning. Confirm the result with `supcore benchmark` on pairs that were not used for training.

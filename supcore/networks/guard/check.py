@@ -39,8 +39,7 @@ class Margins(NamedTuple):
 
     Attributes:
         confirmed: whether the images confirm the main network's disparity.
-        kept: whether the guard returns that disparity, because its region is hardly disputed or strong texture
-            confirms it.
+        kept: whether the guard returns that disparity, because it is confirmed or its region is hardly disputed.
     """
 
     confirmed: Tensor
@@ -66,13 +65,11 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor) -> Margin
 
     fits = torch.log((LEAST_LIMIT + LIMIT_PER_TEXTURE * (texture - FAINT).clamp(min=0)) / mismatch)
     fits_as_well = torch.log(ABOUT_AS_WELL * mismatch_of_fallback / mismatch)
-    is_textured = torch.log(texture / STRONG)
-    confirmed = torch.maximum(fits, torch.minimum(fits_as_well, is_textured))
+    confirmed = torch.maximum(fits, torch.minimum(fits_as_well, torch.log(texture / STRONG)))
 
     differs = _in_cells(soft_step(((main - fallback).abs() - DISPUTE) / (2 * DISPUTE)))
     disputed = _box(soft_step(-confirmed) * differs, *REGION)
-    # In a disputed region, faint texture proves nothing: it may be the perturbation's own.
-    kept = torch.maximum(torch.minimum(confirmed, is_textured), (1 - disputed / MOST_DISPUTED) / 2)
+    kept = torch.maximum(confirmed, (1 - disputed / MOST_DISPUTED) / 2)
     in_pixels = F.interpolate(torch.cat([confirmed, kept], dim=1), scale_factor=CELL, mode="bilinear")
     return Margins(*in_pixels[:, :, : size[0], : size[1]].chunk(2, dim=1))
 

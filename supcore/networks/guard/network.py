@@ -25,8 +25,8 @@ class GuardedOutput(StereoOutput):
         main: the main network's disparity, in pixels.
         fallback: the fallback's disparity, in pixels.
         confirmation: positive where the two views confirm the main network's disparity.
-        margin: positive where ``disparity`` is that of the main network. This is the case where strong texture
-            confirms it, and in regions where the two networks hardly disagree.
+        margin: positive where ``disparity`` is that of the main network. Apart from the confirmed pixels, this is the
+            case in regions where the two networks hardly disagree.
 
     Examples:
         >>> from supcore import guard, load_pretrained

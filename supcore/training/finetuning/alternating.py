@@ -15,13 +15,10 @@ from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, scene_candidates
 from supcore.attack.stripe.screening_search import repeating
-from supcore.attack.sup.error_ascent import FARTHER, LONGEST_STEP, NEARER, ErrorAscent
-from supcore.attack.sup.reference_pairs import ReferencePairs
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork, StereoOutput
-from supcore.perturbation import StereoPerturbation
 from supcore.training.attacks import attack_target, tall_sup, window
 from supcore.training.defaults import ATTACK_STEPS, FOR_SMALL, STRIPE_EFFORT, attack_count
 from supcore.training.distributed import Shard
@@ -43,9 +40,6 @@ LEAST_CONTRAST = 0.5
 TILE_WIDTHS = (64, 48, 64, 96, 64, 80, 64)  # px, for successive attacks; the periods in a tile divide its width
 ATTACKED_PAIRS = 16  # the number of pairs in one attack, including `SELECTING_PAIRS`
 SELECTING_PAIRS = 4  # the number of pairs on which an attack selects its strongest initialization
-ASCENT_CYCLE = 7  # with `ascents`, one pause of the usual kind is followed by three ascents in each direction
-ASCENT_STEPS = 40
-CONTINUED_SHARE = 0.5  # an ascent continues from tiles of this fraction of epsilon, whose signs can still change
 THUMBNAIL = (8, 20)  # px; the size at which pairs are compared to find similar ones
 
 
@@ -72,8 +66,6 @@ class AlternatingFinetuning(Finetuning):
         original_share: the fraction of the original weights in the result, in [0, 1). Higher values reduce the clean
             error but increase the worst-case error. It does not affect the training steps, so an interrupted run can
             resume with a different value.
-        ascents: whether most pauses attack by gradient ascent on the error, which makes the scene appear nearer and
-            farther in turn. Each ascent continues that of an earlier pause, so the attacks are far stronger.
     """
 
     extra_block: ClassVar[bool] = False
@@ -87,7 +79,6 @@ class AlternatingFinetuning(Finetuning):
     seed: int = 0
     log: Callable[[str], object] | None = field(default=None, repr=False, compare=False)
     original_share: float = 0.0
-    ascents: bool = False
     selection: Selection = field(default="last", init=False)
 
     def __post_init__(self) -> None:
@@ -103,8 +94,6 @@ class AlternatingFinetuning(Finetuning):
     def identity(self) -> dict[str, Any]:
         """Return the settings that affect the training steps, for the checkpoint's fingerprint."""
         settings = {name: getattr(self, name) for name in ("probability", "attacks", "ground_truth", "seed")}
-        if self.ascents:  # the checkpoints of earlier releases lack this key
-            settings["ascents"] = True
         return {"alternating": {"epsilons": list(self.epsilons), **settings}}
 
     def assess(self, network: StereoNetwork) -> dict[str, float]:
@@ -182,10 +171,6 @@ class AlternatingFinetuning(Finetuning):
         effort = min(1.0, self._steps / (2 * ATTACK_STEPS))
         pairs = self._attacked_pairs(numpy_generator(seed, "pairs"))
 
-        if self.ascents and number % ASCENT_CYCLE:
-            self._pool.add(self._ascend(network, pairs, number, epsilon, scale_by_effort(ASCENT_STEPS, effort)), [])
-            return
-
         search = WIDE_SEARCHES[number % len(WIDE_SEARCHES)]
         with frozen(network), torch.no_grad():
             context = SearchContext(network, pairs[:SEARCHED_PAIRS], epsilon)
@@ -202,24 +187,6 @@ class AlternatingFinetuning(Finetuning):
         selecting = pairs[: scale_by_effort(SELECTING_PAIRS, effort)]
         tiles = tall_sup(network, pairs[SELECTING_PAIRS:], selecting, epsilon, options, start)
         self._pool.add(tiles, found)
-
-    def _ascend(
-        self, network: StereoNetwork, pairs: Sequence[StereoPair], number: int, epsilon: float, steps: int
-    ) -> Tensor:
-        """Return the 2×3×H×w tiles of the ascent in the pause with this ``number``."""
-        cycle, place = divmod(number, ASCENT_CYCLE)
-        height, width = pairs[0].left.shape[1:]
-        start = torch.zeros(2, 3, height, min(TILE_WIDTHS[cycle % len(TILE_WIDTHS)], width))
-        if place > 2:  # the pause before the previous one had the same direction
-            start = CONTINUED_SHARE * epsilon * self._pool.recent_sup(2)
-        sup = StereoPerturbation.from_tiles(start[0], start[1], (height, width), epsilon).to(network.device)
-
-        ascent = ErrorAscent([network], ReferencePairs([network], pairs, (height, width)), 1, (height, width))
-        velocity = torch.zeros(2, 3, *sup.size, device=network.device)
-        for step in range(steps):
-            seed = derived_seed(self.seed, "ascent", number, step)
-            ascent.step(sup, velocity, NEARER if place % 2 else FARTHER, LONGEST_STEP * (1 - step / steps), seed)
-        return torch.stack((sup.left, sup.right)).cpu()
 
     def _attacked_pairs(self, generator: np.random.Generator) -> list[StereoPair]:
         """Draw labeled pairs, and crop them to their common height and to the width of the training crops."""

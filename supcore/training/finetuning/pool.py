@@ -57,10 +57,6 @@ class Pool:
         self._found += stripes
         self._recent += [(FIRST_ERROR, each) for each in stripes]
 
-    def recent_sup(self, age: int) -> Tensor:
-        """Return the 2×3×H×w signs of a SUP, counting back from the latest, whose ``age`` is 1."""
-        return self._sups[-age].float()
-
     def draw(self, generator: np.random.Generator) -> Choice:
         """Choose the perturbation of a crop. SUPs that still cause errors are chosen more often."""
         source = generator.choice(list(SHARES), p=list(SHARES.values()))

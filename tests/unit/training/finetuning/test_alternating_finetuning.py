@@ -16,7 +16,7 @@ pytestmark = pytest.mark.thorough
 SIZE = (64, 128)
 CROPS = AugmentationOptions(SIZE, vertical_flip=0, color=0, view_color=0)
 OPTIONS = TrainingOptions(
-    steps=18, batch=1, learning_rate=0.001, augmentation=CROPS, gradient_clip=1.0, freeze_batch_norm_from=0
+    steps=22, batch=1, learning_rate=0.001, augmentation=CROPS, gradient_clip=1.0, freeze_batch_norm_from=0
 )
 
 
