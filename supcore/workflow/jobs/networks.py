@@ -1,6 +1,5 @@
 """Build the networks of a job from the architecture, options and precision in the rule's params."""
 
-import json
 from pathlib import Path
 from typing import Any
 
@@ -25,15 +24,6 @@ def new_network(
         awaits_weights: whether ``load_weights`` follows. If so, user code receives the weights before ``eval()``.
     """
     return loader.build(planned_spec(description, Weights(WeightsKind.INITIAL)), device, awaits_weights=awaits_weights)
-
-
-def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> list[str]:
-    """Return the options, as ``name: value``, that the loaded weights file specifies but the network does not use.
-
-    Networks are built from the configuration alone. Options that ``description`` sets explicitly are not reported.
-    """
-    overlooked = loader.overlooked_options(network, planned_spec(description, Weights(WeightsKind.RESULT)))
-    return [f"{name}: {json.dumps(value, sort_keys=True)}" for name, value in overlooked.items()]
 
 
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:

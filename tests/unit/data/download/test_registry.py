@@ -14,6 +14,7 @@ from supcore.errors import SupError
 from supcore.networks import NETWORKS, build_network
 from tests.refusal import check_refusal
 
+PUBLISHED = [name for name in NETWORKS if name != "fallback"]  # the guard's fallback is not downloaded
 SHIPPED = load_registry(Path(__file__).parents[4] / "config" / "weights.yaml")
 FILES = """
 files:
@@ -83,7 +84,7 @@ def test_a_released_perturbation_is_found_by_network_size_and_epsilon(tmp_path, 
 
 
 def test_the_shipped_registry_has_what_the_paper_used():
-    assert set(NETWORKS) == {name for name in SHIPPED.weights if "/" not in name and not name.endswith(".onnx")}
+    assert set(PUBLISHED) == {name for name in SHIPPED.weights if "/" not in name and not name.endswith(".onnx")}
     used = set()
     for entries in SHIPPED.weights.values():
         for entry in entries.values():
@@ -100,7 +101,7 @@ def test_the_shipped_registry_has_what_the_paper_used():
             assert re.fullmatch("[0-9a-f]{40}", file.source.revision), "only the hash of a commit never changes"
 
 
-@pytest.mark.parametrize("network", NETWORKS)
+@pytest.mark.parametrize("network", PUBLISHED)
 def test_every_shipped_entry_builds_its_network(network):
     """A misspelt option or a wrong parameter count would only show after the download."""
     counts = {}

@@ -70,4 +70,5 @@ def test_commands_stop_or_record_the_failed_check_in_their_results(tmp_path):
 
 def test_the_leaderboard_shows_failed_checks():
     row = {"target": "mine", "white_box": 1.0, "warnings": [], "n_images": 16, "doubts": ["a wrong unit"]}
+    row |= {"worst": 60.0, "worst_ci": None, "reference": "ground_truth"}
     assert notes([row], name=str) == ["mine, in doubt: a wrong unit."]

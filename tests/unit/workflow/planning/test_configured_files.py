@@ -56,7 +56,8 @@ def test_no_folder_supplies_the_files_of_another(tmp_path, monkeypatch):
 def test_a_network_has_the_options_of_its_bundled_file_and_the_contents_of_its_declared_files(tmp_path):
     def built(**keys):
         network = {"weights": {"demo": {"bundled": "resources/demo_weights/psmnet.safetensors"}}, **keys}
-        return Plan({"precision": "float32", "networks": {"psmnet": network}}).built("psmnet", "demo")
+        config = {"precision": "float32", "weights_registry": "config/weights.yaml", "networks": {"psmnet": network}}
+        return Plan(config).built("psmnet", "demo")
 
     options = built(options={"max_disparity": 48})["options"]
     assert (options["base_channels"], options["max_disparity"]) == (8, 48)
