@@ -24,8 +24,9 @@ def networks() -> None:
         lines[name] = f"weights: {', '.join(weights) or 'none'}"
     released = load_registry(shipped_file(REGISTRY))
     for name in ZOO_NETWORKS:
-        origin = released.entry(name, "released").origins[0]
-        lines[name] += f"; {origin.file.license}"
+        if name in released.weights:
+            origin = released.entry(name, "released").origins[0]
+            lines[name] += f"; {origin.file.license}"
     lines[f"{ZOO}…"] = f"need {INSTALL}"
     _print(lines)
 

@@ -131,11 +131,6 @@ class GivenPairs(StereoDataset):
                 received += f", for which read returned {described(parts)}"
             raise InputError(f"pairs[{index}]: {error}; the item is {received}; {READ_ADVICE}") from None
 
-    @property
-    def first_item(self) -> Any:
-        """The first item, after ``read`` has been applied."""
-        return self._item(0)[1]
-
     def _item(self, index: int) -> tuple[Any, Any]:
         """Return an item, and the result of ``read`` for it. The first item is kept, because it is inspected early."""
         if index == 0 and self._first is not None:

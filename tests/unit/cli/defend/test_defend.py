@@ -85,7 +85,7 @@ def test_wrong_input_is_one_line(tmp_path):
     assert "training crop 512x512 is larger than the images, 64x128; choose a smaller crop" in line
     matcher = ("--network", "supcore.networks.external:ExternalNetwork", "--option", 'command=["true"]')
     assert "has no weights to train" in refused("defend", *matcher, *PAIRS, *TRUTH, "-o", output)
-    assert "fine-tune its PyTorch model" in refused("defend", "--network", "a.onnx", *PAIRS, *TRUTH, "-o", output)
+    assert "add --guard" in refused("defend", "--network", "a.onnx", *PAIRS, *TRUTH, "-o", output)
     assert not list(tmp_path.iterdir())
 
 
