@@ -27,6 +27,8 @@ def networks() -> None:
         if name in released.weights:
             origin = released.entry(name, "released").origins[0]
             lines[name] += f"; {origin.file.license}"
+        else:
+            lines[name] = "weights: none"
     lines[f"{ZOO}…"] = f"need {INSTALL}"
     _print(lines)
 

@@ -44,6 +44,7 @@ def run(tmp_path_factory):
     kitti = {"layout": "kitti2015", "root": DATA, "exclude": "keine Ä.txt", "splits": {"test": ":"}, "cache": True}
     workspace.config = workspace.changed_config(
         workers=1,
+        despite_doubts=True,  # the one split is used for everything
         datasets__kitti=kitti | {"layout_options": {"visible": "disp_noc_0"}},
         datasets__cut=kitti | {"fit": "crop", "image_size": [64, 96]},
         networks__psmnet__weights={"demo": {"bundled": "Gewichte 重/ß.safetensors"}},

@@ -204,9 +204,8 @@ def test_only_a_users_module_asks_the_cluster_for_a_gpu_to_store_its_weights(wor
         evaluation__datasets={"synthetic_driving": {"split": "test", "weights": ["demo", "fixed"]}},
     )
     targets = [f"results/weights/{name}/fixed.safetensors" for name in ("own", "library")]
-    # A site's copy of the profile of 0.7.0 does not name these rules.
     (workspace.folder / "copy").mkdir()
-    (workspace.folder / "copy/profile.yaml").write_text("set-resources: {evaluate_clean: {qos: cards}}")
+    (workspace.folder / "copy/profile.yaml").write_text("set-resources: {gpu_untrained_weights: {qos: cards}}")
     said = workspace.make(*targets, "--dry-run", "--workflow-profile", "copy", config=config)
     resources = dict(re.findall(r"wildcards: network=(\w+).*\n(?: +reason: .*\n)? +resources: (.*)", said))
     assert {name: re.findall("gpu=1|qos=cards", line) for name, line in resources.items()} == {
