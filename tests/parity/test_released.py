@@ -10,6 +10,7 @@ from supcore.evaluation.disparity_range import disparity_limit
 from supcore.metrics import d1_error
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.acceleration import accelerate
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY
 from tests.released import FILES, released_folders
 
@@ -24,7 +25,8 @@ def test_disparities_and_gradients_are_the_authors(name, tmp_path):
     weights, frames = released_folders()
     golden = np.load(weights / f"{name}.golden.npz")
     network = build_network(name)
-    assert load_weights(network, weights / FILES[name]) == []
+    with noting_doubts(despite_doubts=True):  # the authors' code lacks the options that we have fitted
+        assert load_weights(network, weights / FILES[name]) == []
     save_weights(network, tmp_path / "converted.safetensors")
     network = accelerate(load_pretrained(name, tmp_path / "converted.safetensors")).requires_grad_(False)
     if name == "anynet":

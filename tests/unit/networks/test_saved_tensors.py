@@ -102,7 +102,8 @@ def test_a_frozen_network_has_the_same_gradients_with_fewer_bytes(name, monkeypa
 
 
 @pytest.mark.parametrize(("architecture", "pixels"), [("their_module:TheirNetwork", MANY), ("psmnet", MANY - 1)])
-def test_other_networks_and_small_images_save_as_before(architecture, pixels):
+def test_other_networks_and_small_images_save_as_before(architecture, pixels, monkeypatch):
+    monkeypatch.setenv("SUPCORE_CONV_BACKEND", "torch")  # the trial runs of the kernels would save tensors, too
     network = untrained("psmnet").requires_grad_(False)
     network.architecture = architecture
     pair = [view.requires_grad_() for view in random_pair()]

@@ -14,7 +14,6 @@ from supcore.errors import SupError
 from supcore.metrics import d1_error
 from supcore.networks.loading.distilled import _pack, _tensors_hash
 from supcore.utils.files.package_files import shipped_file
-from supcore.utils.validation.plausibility import noting_doubts
 from tests.conftest import SMALL, build_small
 
 OPTIONS = SMALL | {"base_channels": 8}
@@ -102,6 +101,4 @@ def test_the_file_of_a_teacher_is_known_under_any_name(states, tmp_path):
     load("teacher")
     file = (tmp_path / "cache/checkpoints/psmnet_teacher.checkpoint").rename("moved.checkpoint")
     assert load_pretrained("psmnet", file, registry="weights.yaml", **OPTIONS).options.align_corners
-    with noting_doubts() as doubts:
-        load(file.rename("mine.safetensors"))
-    assert "teacher, which need align_corners=True" in str(doubts)
+    assert load(file.rename("mine.safetensors")).options.align_corners
