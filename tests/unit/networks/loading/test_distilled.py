@@ -101,4 +101,5 @@ def test_the_file_of_a_teacher_is_known_under_any_name(states, tmp_path):
     load("teacher")
     file = (tmp_path / "cache/checkpoints/psmnet_teacher.checkpoint").rename("moved.checkpoint")
     assert load_pretrained("psmnet", file, registry="weights.yaml", **OPTIONS).options.align_corners
-    assert load(file.rename("mine.safetensors")).options.align_corners
+    file = file.rename("mine.safetensors")
+    assert load_pretrained("psmnet", file, registry="weights.yaml", **OPTIONS).options.align_corners
