@@ -9,7 +9,7 @@ import torch
 import yaml
 
 from supcore.cli.common.options import chosen_network
-from supcore.networks import build_network, load_pretrained, save_weights
+from supcore.networks import load_pretrained, save_weights
 from supcore.networks.acceleration import accelerate
 from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.files.tensors import read_tensors, write_tensors
@@ -80,7 +80,7 @@ CASES = {
     "options_in_provenance": file("psmnet", "old.safetensors", "2bd0ab79", options=SMALL, unapplied=ALIGNED),
     "checkpoint": file("psmnet", "training.pth", "91391752", options=SMALL, key="average"),
     "hub": Case("psmnet", "hf://me/stereo/model.safetensors", HUB, "2bd0ab79", options=SMALL | ALIGNED),
-    "release": Case("psmnet", "kitti15", {"registry": "kitti15"}),
+    "release": Case("psmnet", "kitti15", {"registry": "kitti15"}, options=SMALL),
     "student": Case("aanet", "distilled", {"registry": "distilled"}, "53ebfdf4"),
     "unpacked_release": file("psmnet", "psmnet_kitti15.checkpoint", "2bd0ab79", options=SMALL),
     "subclass": file("tests.toy_network:Toy", "toy.safetensors"),
@@ -108,7 +108,7 @@ def workspace(tmp_path_factory):
     write_json(folder / "old.json", {"format": 1, "settings": settings, "artifacts": artifacts})
     torch.save({"average": state, "epoch": 3}, folder / "training.pth")
     torch.save({"state_dict": state}, folder / "psmnet_kitti15.checkpoint")
-    torch.save({"state_dict": build_network("psmnet").state_dict()}, folder / "downloads/psmnet_upstream_KITTI2015.tar")
+    torch.save({"state_dict": state}, folder / "downloads/psmnet_upstream_KITTI2015.tar")
     save_weights(build_toy(seed=1), folder / "toy.safetensors")
     (folder / "mine.py").write_text(MODULE)
     torch.save({"sharpness": torch.tensor(500.0)}, folder / "module.pth")
@@ -125,6 +125,11 @@ def through_workflow(workspace, name, case):
     """The network that the jobs of a run get, and the converted file."""
     config = yaml.safe_load(SMOKE.read_text())
     weights = f"results/weights/{name}/demo.safetensors"
+    if name == "release":  # random weights would be rejected, so the miniature stands in for the published PSMNet
+        registry = yaml.safe_load((REPOSITORY / "config/weights.yaml").read_text())
+        del registry["weights"]["psmnet"]["kitti15"]["parameters"]
+        (workspace.folder / "registry.yaml").write_text(yaml.safe_dump(registry))
+        config["weights_registry"] = "registry.yaml"
 
     def configure(options):
         entry = case.entry | {"options": options}
@@ -163,8 +168,7 @@ def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
     assert sha256(converted).startswith(case.converted)
     assert command_warnings == library_warnings == []
 
-    size = (256, 256) if name == "release" else (64, 128)  # the published PSMNet pools over 256 pixels
-    left = torch.rand(1, 3, *size, generator=torch.Generator().manual_seed(0))
+    left = torch.rand(1, 3, 64, 128, generator=torch.Generator().manual_seed(0))
     prediction = library.predict(left, left.roll(-5, 3))
     assert torch.equal(command.predict(left, left.roll(-5, 3)), prediction)
     assert torch.equal(workflow.predict(left, left.roll(-5, 3)), prediction)

@@ -1,6 +1,6 @@
 """Convert command-line strings to the numbers, booleans and nulls that the schema expects.
 
-Snakemake leaves nested values as strings, as in ``--config 'sups={"epsilons": [0.01]}'``.
+Snakemake leaves ``true``, ``false`` and all nested values as strings, as in ``--config 'sups={"epsilons": [0.01]}'``.
 """
 
 import copy
@@ -25,7 +25,7 @@ def read_as_yaml(config: dict[str, Any], given: Collection[str], validator: Any)
     errors = validator.iter_errors(copy.deepcopy(config))
     for error in _wrong_values(errors):
         *parents, last = error.absolute_path
-        from_command_line = bool(parents) and parents[0] in given
+        from_command_line = error.absolute_path[0] in given
         if not from_command_line or not isinstance(error.instance, str):
             continue
         value = _scalar(error.instance)
