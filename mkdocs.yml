@@ -62,6 +62,7 @@ nav:
           - reference_results/distilled/README.md
           - reference_results/benchmark/README.md
           - reference_results/defense_kitti/README.md
+          - reference_results/guard/README.md
           - reference_results/released/README.md
           - reference_results/exports/README.md
           - reference_results/speed/README.md

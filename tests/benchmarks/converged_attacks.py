@@ -46,6 +46,7 @@ TILE = (256, 64)
 EPSILON = 0.02
 FOLDER = STORED / "defense_kitti"
 PRETRAINED = {"anynet": "kitti15", "nvresnet2d": "kitti_raw"}
+MOST_STEPS = 2200  # of `stored_proof`; a step on ResNet-18 2D takes ten times as long as one on AnyNet
 KEYS = ["network", "attack", "pairs", "seed"]
 
 
@@ -83,7 +84,9 @@ def by_stored_proof(name, training, test, seed):
     folder = FOLDER if name == "anynet" else FOLDER / name
     (row,) = (row for row in read_json(folder / "leaderboard.json") if row["target"] == f"{name}_alternating0")
     given = StereoPerturbation.load(folder / "proofs" / row["proofs"][0]["file"], image_size=SIZE)
-    continuation = Continuation([defended(name)], given, *split_pairs(training), {}, seed=seed, tile_size=TILE)
+    continuation = Continuation(
+        [defended(name)], given, *split_pairs(training), {}, seed=seed, tile_size=TILE, most_steps=MOST_STEPS
+    )
     continued = continuation.run(lambda step: step.validated and print(step.number, step.start, flush=True))
     return continued.tiles, continued.convergence
 
