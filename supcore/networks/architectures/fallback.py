@@ -93,6 +93,7 @@ class Fallback(StereoNetwork):
     image_std = (0.1, 0.1, 0.1)  # the filters respond to local contrast, which is far below that of a whole image
     padding_unit = 32
     padding_mode = "replicate"
+    encoder_stages = ("quarter", "eighth")
 
     def __init__(self, options: FallbackOptions) -> None:
         super().__init__()

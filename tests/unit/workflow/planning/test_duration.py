@@ -42,7 +42,7 @@ def test_a_network_of_the_user_is_timed_or_named(tmp_path):
     def said(architecture):
         config = merged(FILES)
         config["networks"]["mine"] = {"architecture": architecture, "weights": {"mine": {"untrained": True}}}
-        config["networks"]["mine"]["options"] = {"max_disparity": 4}
+        config["networks"]["mine"]["options"] = {"max_disparity": 4, "values": "0..1"}
         config["evaluation"]["datasets"]["eth3d"]["weights"] = ["released", "mine"]
         config["sups"]["weights"] = ["released", "mine"]
         duration = Duration(PlannedStudies(planned(config)), lambda **_: tmp_path, timed)
