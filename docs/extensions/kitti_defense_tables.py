@@ -1,10 +1,12 @@
 """The tables of the experiment ``defense_kitti``, for the marks of ``result_tables.py``.
 
+- ``<!-- included: FOLDER -->`` contains the clean and the worst errors of the included weights.
+- ``<!-- converged: FOLDER -->`` contains each converged attack on these weights.
 - ``<!-- defended: FOLDER -->`` contains the medians over the training runs of each network and method.
 - ``<!-- runs: FOLDER -->`` contains the errors of each training run under each tool.
 - ``<!-- effects: FOLDER -->`` contains the clean errors on other data, and the CPU times.
 
-Each table also contains the runs in the subfolders of ``FOLDER``.
+The other tables also contain the runs in the subfolders of ``FOLDER``.
 """
 
 from pathlib import Path
@@ -22,6 +24,14 @@ METHODS = {
     PRETRAINED: PRETRAINED,
     "alternating": "`alternating`",
     "driving_stereo": "`alternating` with DrivingStereo",
+}
+
+# The label of each attack of tests/benchmarks/converged_attacks.py.
+ATTACKS = {
+    "make_sup": "`make_sup`, tall tile",
+    "benchmark": "benchmark",
+    "closing_check": "closing check",
+    "stored_proof": "strongest short attack, continued",
 }
 
 
@@ -64,9 +74,36 @@ def _table(runs: pd.DataFrame, columns: dict[str, str], lists_runs: bool) -> str
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
+def included(folder: str) -> str:
+    """The table for the mark ``included``. The worst error is the highest one under any stored attack."""
+    attacks = pd.read_csv(STORED / folder / "converged.csv")
+    costs = pd.concat(pd.read_csv(file, index_col="target") for file in sorted((STORED / folder).rglob("costs.csv")))
+    printed = []
+    for network, rows in attacks.groupby("network"):
+        weights = costs.loc[f"{network}_defended_kitti"]
+        errors = {"clean": weights["kitti"], "under short attacks": weights["benchmark"]}
+        errors["worst"] = max(rows["d1"].max(), weights["benchmark"])
+        errors["clean, DrivingStereo"] = weights["driving_stereo"]
+        printed.append({"network": display_name(str(network))} | {key: f"{d1:.1f}" for key, d1 in errors.items()})
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
+
+
+def converged(folder: str) -> str:
+    """The table for the mark ``converged``. A cell lists the seeds of the attack."""
+    printed = []
+    attacks = pd.read_csv(STORED / folder / "converged.csv")
+    for (network, attack, pairs), rows in attacks.groupby(["network", "attack", "pairs"]):
+        cells = {"network": display_name(str(network)), "attack": ATTACKS[str(attack)], "pairs": str(pairs)}
+        cells["D1"] = " / ".join(f"{d1:.1f}" for d1 in rows["d1"])
+        cells["end"] = " / ".join(rows["convergence"])
+        cells["CPU minutes"] = " / ".join(f"{minutes:.1f}" for minutes in rows["minutes"])
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
+
+
 def medians(folder: str) -> str:
     """The table for the mark ``defended``."""
-    columns = {"clean": "kitti", "worst": "worst", "clean, DrivingStereo": "driving_stereo"}
+    columns = {"clean": "kitti", "under short attacks": "worst", "clean, DrivingStereo": "driving_stereo"}
     return _table(_runs(folder), columns, lists_runs=False)
 
 

@@ -165,6 +165,8 @@ MAKERS = {
     "tiles": study_tables.tiles,
     "paired": study_tables.paired,
     "finetuning": defense_tables.finetuning,
+    "included": kitti_defense_tables.included,
+    "converged": kitti_defense_tables.converged,
     "defended": kitti_defense_tables.medians,
     "runs": kitti_defense_tables.each_run,
     "effects": kitti_defense_tables.effects,
