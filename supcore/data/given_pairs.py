@@ -219,7 +219,9 @@ def chosen_pairs(pairs: StereoDataset, validation: Sequence[int], training: Sequ
     if isinstance(pairs, GivenPairs):
         doubt_pairs([pair for _, pair in kept.values()])
     doubt_cropping(sizes, "resize the pairs")
-    image_size = (min(height for height, _ in sizes.values()), min(width for _, width in sizes.values()))
+    heights = [height for height, _ in sizes.values()]
+    widths = [width for _, width in sizes.values()]
+    image_size = (min(heights), min(widths))
     subsets = zip((validation, training), digests, strict=True)
     return [ChosenPairs(pairs, indices, kept, image_size, digest) for indices, digest in subsets]
 

@@ -52,7 +52,14 @@ class GuardedOutput(StereoOutput):
 
 def _of_main(name: str) -> Any:
     """Return a property that reads and writes an attribute of the main network."""
-    return property(lambda self: getattr(self.main, name), lambda self, value: setattr(self.main, name, value))
+
+    def read(guarded: "GuardedNetwork") -> Any:
+        return getattr(guarded.main, name)
+
+    def write(guarded: "GuardedNetwork", value: Any) -> None:
+        setattr(guarded.main, name, value)
+
+    return property(read, write)
 
 
 class GuardedNetwork(StereoNetwork):
