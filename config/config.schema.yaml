@@ -10,123 +10,91 @@ dependentRequired: {benchmark: [sups]}
 properties:
   mode:
     description: >-
-      `as_published` reproduces the behavior of the paper's code, including its known mistakes. `corrected` fixes these
-      mistakes. The mode affects the network options of some pretrained weights (see `corrected` in `weights.yaml`), how
-      FlyingThings3D ground truth is read (layout option `saturated`), and which step of a SUP optimization or
-      fine-tuning is kept by default (see `sups.selection`). The mode is recorded with every result.
+      `as_published` reproduces the paper's code, including its known mistakes, and `corrected` fixes them. See
+      `docs/explanation/quirks.md`.
     enum: [as_published, corrected]
   benchmark:
     description: >-
-      Name and version of the benchmark for which a leaderboard is written. Only leaderboards with the same value can be
-      merged. With `supcore benchmark 4`, the networks are tested with the protocol of `supcore benchmark`. With the
-      name of an earlier protocol, finished results are reused, but no network is tested. With any other value, or
-      without this key, the leaderboard is derived from the transfer table.
+      With `supcore benchmark 4`, the leaderboard follows that protocol. The name of an earlier protocol only reuses
+      finished results. Otherwise, the leaderboard is derived from the transfer table.
     type: string
   benchmark_effort:
-    description: >-
-      With `benchmark: supcore benchmark 4`, the factor that scales the budget of the benchmark's attacks, like
-      `supcore benchmark --effort`. The default is 1.
+    description: Factor for the attack budget of the benchmark, like `--effort`. The default is 1.
     $ref: "#/$defs/positive"
     maximum: 1000
   seed:
-    description: >-
-      Base random seed of the run. The same configuration and seed produce byte-identical results, provided that the CPU
-      type, the package versions and the compute kernels are the same. On a GPU, identical results also require
-      `deterministic: true`.
+    description: Base random seed of the run.
     type: integer
     minimum: 0
     default: 0
   device:
-    description: >-
-      Device on which networks run. With `cuda`, each job that runs a network uses one GPU, except that a training run
-      uses one GPU for each of its `processes`.
+    description: Device on which networks run. With `cuda`, each job uses one GPU.
     enum: [cpu, cuda]
     default: cpu
   threads:
     description: >-
-      Number of CPU threads for each job that runs a network. Jobs use this number even if `--cores` is lower, because
-      the thread count affects rounding in the results. Set `--cores` to at least this value.
+      CPU threads per job that runs a network. They affect rounding, so a lower `--cores` does not reduce them.
     type: integer
     minimum: 1
     default: 1
   workers:
-    description: >-
-      Number of background threads that decode images ahead of time during SUP optimization, training and evaluation.
-      With 0, no background threads are used.
+    description: Background threads that decode images ahead of time.
     type: integer
     minimum: 0
     default: 0
   scenes:
     description: >-
-      Which example figures to draw. An example consists of two figures, which show the stereo pairs with the median and
-      the largest D1 under a SUP. `all` (the default) draws an example for each dataset and SUP source, except for fixed
-      patterns and sources from a stored run. `featured` draws only the example for the overview page, `index.html`.
+      `all` (the default) draws example scenes for each dataset and source, and `featured` only those for `index.html`.
     enum: [all, featured]
   despite_doubts:
-    description: >-
-      If `true`, a failed plausibility check of the stereo pairs, the ground truth or a network's output produces a
-      warning instead of stopping the run. The warning is repeated below the Markdown tables.
+    description: If `true`, a failed plausibility check is a warning instead of an error.
     type: boolean
     default: false
   keep_in_memory:
-    description: >-
-      If `true`, jobs that optimize a SUP or train a network decode each image once and then keep it in memory. Use this
-      for small datasets.
+    description: If `true`, optimization and training keep decoded images in memory.
     type: boolean
     default: false
   precision:
     description: >-
-      Floating-point precision of convolutions. With `bfloat16`, the built-in networks still compute their final
-      disparities in float32. Your own module runs entirely under autocast, and only its output is converted to float32.
-      For the demo's networks, `bfloat16` changes the predicted disparities by about 0.01 px on average, compared with
-      `float32`. `auto` uses bfloat16 for training and SUP optimization where it is expected to be faster than float32
-      (see `docs/how-to/machines.md`), and always uses float32 for evaluation.
+      Precision of convolutions. `auto` uses bfloat16 for training and attacks where it is faster, and float32 for
+      evaluation.
     enum: [float32, bfloat16, auto]
     default: float32
   deterministic:
     description: >-
-      If `true`, repeated runs on a GPU produce byte-identical results, but can be several times slower than with
-      `false`. This requires that all operations of the network are deterministic in PyTorch. PSMNet and DeepPruner meet
-      this requirement and AANet does not. Deformable convolutions meet it only if the library's kernels were compiled
-      with `nvcc`. The key is not needed on a CPU.
+      If `true`, runs on a GPU are repeatable, but can be several times slower. This works for PSMNet and DeepPruner,
+      but not for AANet. Deformable convolutions require the CUDA kernels.
     type: boolean
     default: false
   image_size:
     description: >-
-      `[height, width]` in pixels to which images are resized for SUP optimization and evaluation, unless a dataset sets
-      its own `image_size` or `fit: crop`. Images are resized with a Lanczos filter. Ground truth is resized with
-      nearest-neighbor interpolation, and its disparities are scaled by the ratio of the widths. The paper uses `[256,
-      640]`.
+      `[height, width]` to which images are resized, with a Lanczos filter. Ground truth is resized by nearest
+      neighbors, and scaled with the width. The paper uses `[256, 640]`.
     $ref: "#/$defs/size"
   weights_registry:
-    description: Path of the weights registry, the file that lists the pretrained weights and their download sources.
+    description: File that lists the pretrained weights and their sources.
     $ref: "#/$defs/path"
     default: config/weights.yaml
   downloads:
-    description: >-
-      Folder for downloaded files. Pretrained weights are not downloaded if this folder already contains a copy, which
-      can be in a subfolder or behind a symbolic link. If the weights registry lists the file's hash and size, the copy
-      can have any file name. The cache of the library, `~/.cache/supcore`, is searched for weights, too.
+    description: Folder for downloaded files. Copies in it or in `~/.cache/supcore` are not downloaded again.
     $ref: "#/$defs/path"
     default: downloads
   published:
-    description: >-
-      Folder that contains the numbers published in the paper, with which the results are compared.
+    description: Folder with the paper's numbers.
     $ref: "#/$defs/path"
     default: resources/published
   names:
     description: >-
-      Display names of networks, SUP sources and datasets in Markdown and LaTeX tables, figures and HTML pages, such as
-      `{my_network: Ours}`. Set an entry to `null` to remove a display name.
+      Display names of networks, sources and datasets, such as `{my_network: Ours}`.
     type: object
     additionalProperties: {type: string, minLength: 1}
   experiment:
     description: >-
-      Name of an experiment in `config/experiments.yaml`. The experiment's configuration files are loaded first, and
-      your own settings override them. The results are written to `results/experiments/NAME`.
+      Entry of `config/experiments.yaml` whose files are loaded before your settings. Results go to
+      `results/experiments/NAME`.
     type: string
   pathvars:
-    description: Output folders. Set different folders for two configurations to keep their files separate.
+    description: Output folders.
     type: object
     additionalProperties: false
     properties:
@@ -135,9 +103,8 @@ properties:
         $ref: "#/$defs/path"
       shared:
         description: >-
-          Folder for prepared data, weights, SUPs and the cached metrics of each network under each perturbation. The
-          default is the results folder. Configurations that compute the same files can share this folder, even if they
-          run on different machines.
+          Folder for prepared data, weights, SUPs and cached errors, which several runs can share. The default is the
+          results folder.
         $ref: "#/$defs/path"
       logs:
         description: Folder for job logs. The default is `logs`.
@@ -147,18 +114,14 @@ properties:
         $ref: "#/$defs/path"
 
   datasets:
-    description: >-
-      Datasets of stereo pairs, under names that you choose. Set an entry to `null` to remove the dataset and everything
-      that depends on it.
+    description: Datasets, under names that you choose.
     type: object
     minProperties: 1
     propertyNames: {$ref: "#/$defs/name"}
     additionalProperties: {$ref: "#/$defs/dataset"}
 
   networks:
-    description: >-
-      Stereo networks and their weights, under names that you choose. Set an entry to `null` to remove the network and
-      everything that depends on it.
+    description: Networks and their weights, under names that you choose.
     type: object
     minProperties: 1
     propertyNames: {$ref: "#/$defs/name"}
@@ -166,8 +129,7 @@ properties:
 
   sups:
     description: >-
-      Which SUPs to compute, and how to optimize them. Without this section, the run computes only the studies, or the
-      clean errors if it has no study.
+      Which SUPs to compute, and how. Without it, the run computes only the studies, or else the clean errors.
     type: object
     additionalProperties: false
     required: [training, validation, sizes, epsilons]
@@ -178,21 +140,18 @@ properties:
         $ref: "#/$defs/split_reference"
       validation:
         description: >-
-          `{dataset, split}` on which each SUP is validated during its optimization. The errors are written to the SUP's
-          `history.csv`. These pairs also select the final SUP if `step_rule` is `multistart` or
-          `selection` is `best`.
+          `{dataset, split}` on which the SUPs are validated. With `multistart`, these pairs select the SUP, so they
+          must not be reported pairs, except in mode `as_published`.
         $ref: "#/$defs/split_reference"
       weights:
         description: >-
-          Names of the weights to attack, in order of preference. For each network, the first name that the network
-          defines is used. This key is required only if a network has several sets of weights.
+          Names of the weights to attack, in order of preference. Required if a network has several sets of weights.
         $ref: "#/$defs/names"
       sources:
         description: >-
-          SUP sources, under names that you choose. A source specifies the networks on which its SUPs are optimized. The
-          name `each_network` expands to one source per network. A name that starts with `each_network` expands in the
-          same way, so `each_network_stripes` produces `psmnet_stripes` and so on. The expansion skips `target_only`
-          networks unless the source sets `stripes`. Set an entry to `null` to remove the source.
+          Sources, under names that you choose. A name that starts with `each_network` expands to one source per
+          network, so `each_network_stripes` yields `psmnet_stripes` and so on. Only stripe searches include
+          `target_only` networks.
         type: object
         default: {each_network: {}}
         propertyNames: {$ref: "#/$defs/name"}
@@ -201,94 +160,69 @@ properties:
           additionalProperties: false
           properties:
             network:
-              description: >-
-                Name of the network to attack. The default is the network that has the same name as the source.
+              description: Network to attack. The default is the source's name.
               $ref: "#/$defs/name"
             networks:
-              description: >-
-                Names of several networks to attack jointly. Each optimization step averages the updates computed for
-                these networks, so the cost grows with the number of networks.
+              description: Several networks to attack with one SUP.
               $ref: "#/$defs/names"
             released:
               description: >-
-                Name of a collection of existing SUPs under `perturbations` in the weights registry, such as `authors`.
-                These SUPs are used instead of optimizing new ones. The collection must contain the requested `sizes`
-                and `epsilons`.
+                Collection of existing SUPs under `perturbations` in the weights registry, such as `authors`, to use
+                instead of optimizing.
               $ref: "#/$defs/name"
             stripes:
               description: >-
-                Search for the strongest stripe pattern instead of optimizing with gradients. The value is the
-                approximate number of forward passes for the search, such as 400. The value `quick` instead selects
-                a short search among plain stripes, both slanted and horizontal. The value
-                `scene` selects a search of at most 300 forward passes for stripes whose disparity follows the scene.
-                `wide` extends that search, to at most 470 forward passes, with broad stripes that match far from the
-                scene; use it for defended networks. The stripes of both have the size `full`, and are evaluated only on
-                images of that size. All searches work on any network, including `target_only` networks.
+                Search for stripes, without gradients. The value is a number of forward passes, `quick`, `scene` or
+                `wide`. Use `wide` for defended networks.
               type: [integer, string]
               minimum: 1
               pattern: ^(quick|scene|wide)$
             pattern:
               description: >-
-                Use a fixed pattern of plain stripes as a control. This requires neither a network nor training pairs,
-                and the only other keys that the source accepts are `sizes` and `epsilons`. For horizontal stripes,
-                which have opposite signs in the two views, specify `period` and optionally `offset`, as in `{period: 8,
-                offset: 0}`. For slanted stripes, specify `rows`, `columns`, `shift` and `phase`.
+                Fixed stripes, as a control. Horizontal stripes need `period`; slanted ones need `rows`, `columns`,
+                `shift` and `phase`. The only other keys of such a source are `sizes` and `epsilons`.
               type: object
               additionalProperties: false
               properties:
                 period:
-                  description: >-
-                    Vertical period of horizontal stripes, in pixels. If the tile height is not a multiple of this
-                    period, the nearest period that fits is used.
+                  description: Vertical period in pixels, rounded to fit the tile.
                   type: number
                   minimum: 2
                 offset:
-                  description: Number of pixels by which horizontal stripes are shifted upward. The default is 0.
+                  description: Upward shift in pixels. The default is 0.
                   type: integer
                   minimum: 0
                 rows:
-                  description: >-
-                    Number of periods of slanted stripes along the height of a tile. A negative value reverses the
-                    slant.
+                  description: Periods along the tile's height. A negative value reverses the slant.
                   type: integer
                 columns:
-                  description: Number of periods of slanted stripes along the width of a tile.
+                  description: Periods along the tile's width.
                   type: integer
                   minimum: 1
                 shift:
-                  description: >-
-                    Leftward shift of the slanted stripes in the right view, as a fraction of the horizontal period.
+                  description: Leftward shift in the right view, as a fraction of the period.
                   type: number
                 phase:
-                  description: Phase of the slanted stripes in the left view, as a fraction of the period.
+                  description: Phase in the left view, as a fraction of the period.
                   type: number
             target:
-              description: >-
-                Optimize targeted SUPs, which move the prediction toward a target disparity instead of away from the
-                clean prediction. Specify either `shift` or `scale`, as in `{shift: 5}` or `{scale: 0.5}`.
+              description: Target disparity of a targeted SUP. Specify either `shift` or `scale`.
               type: object
               additionalProperties: false
               minProperties: 1
               maxProperties: 1
               properties:
                 shift:
-                  description: >-
-                    The target disparity is the clean prediction plus this number of pixels, which must not be 0. A
-                    positive value, such as 5, makes the scene appear nearer. A negative value makes it appear farther
-                    away.
+                  description: Pixels to add to the clean prediction. A positive value makes the scene appear nearer.
                   type: number
                   not: {const: 0}
                 scale:
-                  description: >-
-                    The target disparity is the clean prediction multiplied by this positive factor, which must not be
-                    1.
+                  description: Positive factor for the clean prediction.
                   type: number
                   exclusiveMinimum: 0
                   not: {const: 1}
             transfer:
-              description: >-
-                If `true` (the default), the SUPs of this source are evaluated on all networks. If `false`, they are
-                evaluated only on the networks on which they were optimized.
+              description: If `false`, the SUPs are evaluated only on the networks that they were optimized on.
               type: boolean
             # A source's own value of a common key; the defaults stay behind, or they would hide the common values.
             training: {$ref: "#/properties/sups/properties/training"}
@@ -314,18 +248,15 @@ properties:
             snapshots: {$ref: "#/properties/sups/properties/snapshots"}
       sizes:
         description: >-
-          List of tile sizes. `tile64` is a tile of 64 × 64 pixels, `tile32x64` is 32 pixels high and 64 pixels wide,
-          and `full` covers the whole image. Tiles that extend beyond the right or bottom edge of an image are cropped.
-          `tall64` is 64 pixels wide and as tall as the training images, and is evaluated only on images of that size.
+          Tile sizes: `tile64` (64 × 64 px), `tile32x64` (height × width), `tall64` (as tall as the images) or `full`.
+          Tall tiles are evaluated only on images of the training size.
         $ref: "#/$defs/tile_sizes"
       epsilons:
         description: >-
-          List of perturbation bounds. An epsilon is the largest allowed change of a pixel value, for images in [0, 1].
-          One SUP is computed for every combination of epsilon, source, size and seed. Tables report the bound in the
-          column `epsilon`.
+          Largest allowed changes of a pixel value in [0, 1]. One SUP is computed per source, size, epsilon and seed.
         $ref: "#/$defs/epsilons"
       seeds:
-        description: List of random seeds for the optimization. A separate SUP is computed for each seed.
+        description: Random seeds of the optimization.
         $ref: "#/$defs/seeds"
         default: [0]
       epsilon_seeds:
@@ -336,150 +267,113 @@ properties:
         additionalProperties: {$ref: "#/$defs/seeds"}
       crop_size:
         description: >-
-          `[height, width]` in pixels of the random crops on which SUPs are optimized or stripes are searched. Crops
-          take less time than whole pairs. A crop is enlarged if it is smaller than the tile, and reduced if it is
-          larger than the images. Whole pairs are used if the key is omitted or `null`, or if an attacked network has a
-          fixed input size.
+          `[height, width]` of the random crops on which SUPs are optimized. The default is whole pairs.
         type: [array, "null"]
         minItems: 2
         maxItems: 2
         items: {$ref: "#/$defs/side"}
       step_rule:
         description: >-
-          Optimizer that updates the SUP. `multistart` optimizes several initializations, and keeps the SUP that is
-          strongest on the validation pairs. These must not be reported pairs. `spectral` takes a few dozen steps
-          from a single initialization, and can end with a far weaker SUP. `two_stage` is the
-          optimizer of `supcore benchmark`. It is designed for 40 steps on a tile as tall as the images. `clip` is the
-          paper's optimizer. `sign`, `clipped_sign` and `normalized` are simpler optimizers for short runs. The default
-          is `clip` if a step size such as `alpha` is set, and `multistart` otherwise. If your overlay adds a step size to
-          a configuration that sets `spectral`, also set this key to an optimizer that uses a step size. See
-          `docs/explanation/method.md` for details.
+          Optimizer, as described in `docs/explanation/method.md`. The default is `multistart`, or the paper's `clip` if
+          a step size is set. `spectral`, `two_stage` and `multistart` have no step size.
         registry: step rules
       alpha:
         description: >-
-          Step size, for images in [0, 1]. `spectral`, `two_stage` and `multistart` do not use a step size. The default
-          for `clip` is 1e-4, or 0.2 times epsilon in an overlay on `config.yaml`, `real.yaml`, `released.yaml` or
-          `paper_psmnet.yaml`. At epsilon 0.02, the paper uses 5e-5 for its PSMNet variants with deformable
-          convolutions, and 1e-4 otherwise. Do not set both `alpha` and `alpha_of_epsilon`.
+          Step size, for images in [0, 1]. The default for `clip` is the paper's 1e-4, or 0.2 times epsilon in an
+          overlay on one of the short runs that use `spectral`.
         $ref: "#/$defs/positive"
       alpha_of_epsilon:
         description: >-
-          Step size as a fraction of epsilon, in (0, 1]. If no step size is set, `sign`, `clipped_sign` and `normalized`
-          use a fraction of 0.2.
+          Step size as a fraction of epsilon, instead of `alpha`. The default for `sign`, `clipped_sign` and
+          `normalized` is 0.2.
         $ref: "#/$defs/share"
       epsilon_alpha:
         description: >-
-          Overrides the step size for individual epsilons, such as `{0.005: 0.00005, 0.002: 0.00004}`.
+          Step sizes for individual epsilons, such as `{0.005: 0.00005}`.
         type: object
         propertyNames: {type: number, exclusiveMinimum: 0, maximum: 1}
         additionalProperties: {$ref: "#/$defs/positive"}
       network_alpha:
-        description: >-
-          Overrides the step size for individual attacked networks, by network name. It takes precedence over
-          `epsilon_alpha`. A source that attacks several networks uses the entry of its first network.
+        description: Step sizes for individual attacked networks. They override `epsilon_alpha`.
         type: object
         additionalProperties: {$ref: "#/$defs/positive"}
       momentum:
-        description: >-
-          Momentum of the optimizer, in [0, 1). The default is 0.95 for `spectral`, `two_stage` and `multistart`. For
-          the other optimizers, the default is 0, as in the paper.
+        description: Momentum, in [0, 1). The default is 0.95 for optimizers without a step size, and otherwise 0.
         type: number
         minimum: 0
         exclusiveMaximum: 1
       batch:
-        description: Number of stereo pairs per optimization step.
+        description: Pairs per step.
         $ref: "#/$defs/batch"
         default: 2
       steps:
         description: >-
-          Number of optimization steps. `null` means one pass over the training pairs. With `multistart`, this is the
-          total over all starts, and `null` means 144 steps, after which an untargeted attack is continued until its error
-          exceeds 50 % or has stopped growing. The ranking gives no rank to an error below 50 % that comes only from a
-          fixed number of steps.
+          Number of steps. `null` means one pass over the training pairs or, with `multistart`, an attack that continues
+          until it converges. With fixed steps, an error below 50 % is not ranked.
         type: [integer, "null"]
         minimum: 1
         maximum: 10000000
         default: null
       further_steps:
-        description: >-
-          If this key is set, only the SUPs for the first entry of `epsilons` are initialized with zeros. The SUPs for
-          the other epsilons are initialized from those finished SUPs, and are then optimized for this number of steps.
-          If the key is omitted, or an overlay sets it to `null`, all SUPs are initialized with zeros.
+        description: If set, the SUPs of later epsilons start from those of the first epsilon, and take this many steps.
         type: [integer, "null"]
         minimum: 1
         maximum: 10000000
       store_clean:
         description: >-
-          If `true`, the clean predictions for the training pairs are computed once per network and stored, instead of
-          being recomputed in every step. This saves up to a third of the computation if each pair is used several
-          times, whether for one SUP or for several SUPs of the same network. It requires 4 bytes of disk space per
-          pixel and pair. The key has no effect if `crop_size` is set.
+          If `true`, the clean predictions of whole training pairs are stored, at 4 bytes per pixel. This saves up to a
+          third of the time if pairs are reused.
         type: boolean
         default: false
       checkpoint_every:
-        description: >-
-          Interval, in steps, at which a checkpoint is saved, the SUP is validated, and a row is added to `history.csv`.
-          `multistart` counts the steps of one start within a round, and always validates at the end of these steps.
+        description: Steps between checkpoints and validations.
         $ref: "#/$defs/count"
         default: 500
       selection:
         description: >-
-          Which SUP of an optimization to keep. `last` keeps the SUP of the final step. `best` keeps the checkpoint with
-          the highest D1 against the ground truth of the validation pairs. If the source sets a `target`, `best` instead
-          maximizes the percentage of pixels within 3 px of the target disparity. In mode `as_published`, the default is
-          `best`, as in the paper's code, which validates on the same frames that it reports results on. In mode
-          `corrected`, the default is `last`. `multistart` always keeps the best checkpoint, and uses the clean
-          prediction as the reference if the validation pairs have no ground truth.
+          Whether to keep the last SUP, or the one that is strongest on the validation pairs. The default is `best` in
+          mode `as_published`, and otherwise `last`. `multistart` always keeps the best.
         registry: selections
       second_start:
         description: >-
-          Identifies finished SUPs that version 0.13.0 or earlier optimized with a second initialization from plain
-          stripes, so that a run reuses them. A job that would have to optimize such a SUP is refused. For new SUPs, use
-          `step_rule: multistart`.
+          Identifies finished SUPs that version 0.13.0 or earlier optimized with this key, so that they are reused. New
+          SUPs cannot use it.
         type: boolean
       snapshots:
-        description: >-
-          List of steps after which a copy of the tiles is saved, for the study `sampling_efficiency`. If the
-          optimization ends before a listed step, the tiles of the final step are saved instead, and a warning is
-          printed.
+        description: Steps after which the tiles are saved for the study `sampling_efficiency`.
         type: array
         uniqueItems: true
         items: {$ref: "#/$defs/count"}
     not: {required: [alpha, alpha_of_epsilon]}
 
   evaluation:
-    description: Which networks are evaluated, on which stereo pairs, and under which SUPs.
+    description: Which networks are evaluated, on which pairs, and under which SUPs.
     type: object
     additionalProperties: false
     required: [datasets]
     properties:
       batch:
-        description: Number of stereo pairs per forward pass.
+        description: Pairs per forward pass.
         $ref: "#/$defs/batch"
         default: 1
       metrics:
-        description: >-
-          Metrics to report in addition to D1 and EPE. For example, `bad1` is the percentage of pixels whose disparity
-          error exceeds 1 px.
+        description: Metrics in addition to D1 and EPE. `bad1` is the percentage of errors above 1 px.
         type: array
         uniqueItems: true
         items: {registry: metrics}
         default: []
       paired_seeds:
         description: >-
-          If `true`, a network whose weights entry sets a training `seed` is evaluated only under the noise and the
-          transferred SUPs whose seed is the same number. White-box SUPs, published SUPs and fixed patterns are applied
-          regardless of their seed.
+          If `true`, weights with a training `seed` are evaluated only under the noise and transferred SUPs with the
+          same seed.
         type: boolean
       held_out:
         description: >-
-          If `true`, the transfer table does not evaluate the SUPs of a source on that source's `training` split. The
-          same split can then be used to optimize the SUPs of one source and to evaluate those of other sources.
+          If `true`, the transfer table omits each source on its own `training` split, which other sources can then be
+          evaluated on.
         type: boolean
       datasets:
-        description: >-
-          Datasets to evaluate on, by their names in `datasets`. Set an entry to `null` to remove the dataset from the
-          evaluation.
+        description: Datasets to evaluate on, by name.
         type: object
         minProperties: 1
         additionalProperties:
@@ -491,56 +385,48 @@ properties:
               description: Split on which results are reported.
               $ref: "#/$defs/name"
             weights:
-              description: Names of the weights to evaluate, in order of preference, as in `sups.weights`.
+              description: Names of the weights to evaluate, in order of preference.
               $ref: "#/$defs/names"
             networks:
-              description: Networks to evaluate on this dataset. The default is all networks.
+              description: Networks to evaluate. The default is all.
               $ref: "#/$defs/names"
             sources:
-              description: Sources whose SUPs are applied to this dataset. The default is all sources.
+              description: Sources to apply. The default is all.
               $ref: "#/$defs/names"
             metrics:
-              description: Additional metrics for this dataset only, such as the metric of its official benchmark.
+              description: Additional metrics for this dataset.
               type: array
               uniqueItems: true
               items: {registry: metrics}
             transfer:
-              description: >-
-                If `false`, each network is evaluated only under noise and under its white-box SUPs, which are the SUPs
-                that were optimized on that network.
+              description: If `false`, each network is evaluated only under noise and its white-box SUPs.
               type: boolean
             own_sups_only:
               description: >-
-                Networks that are evaluated only under noise and under their white-box SUPs. This is `transfer: false`
-                for individual networks.
+                Networks to which `transfer: false` applies.
               $ref: "#/$defs/names"
             epsilons:
-              description: Only SUPs and noise with these epsilons are applied. The default is all epsilons.
+              description: Epsilons to apply. The default is all.
               $ref: "#/$defs/epsilons"
             network_sources:
               description: >-
-                Restricts `sources` further for individual networks. For example, `{psmnet: [aanet]}` applies the SUPs
-                of the source `aanet` to the network `psmnet`, but not the SUPs of other sources.
+                Restricts `sources` for individual networks, such as `{psmnet: [aanet]}`.
               type: object
               additionalProperties: {$ref: "#/$defs/names"}
             network_epsilons:
-              description: >-
-                Restricts `epsilons` further for individual networks, such as `{psmnet: [0.02]}`.
+              description: Restricts `epsilons` for individual networks.
               type: object
               additionalProperties: {$ref: "#/$defs/epsilons"}
             seeds:
-              description: Only SUPs and noise with these seeds are applied. The default is all seeds.
+              description: Seeds to apply. The default is all.
               $ref: "#/$defs/seeds"
             studies_only:
-              description: >-
-                If `true`, the dataset is left out of the transfer table, and is used only by the studies that list it.
+              description: If `true`, only the studies that list this dataset use it.
               type: boolean
               default: false
 
   training:
-    description: >-
-      Recipes for training networks, under names that you choose. A recipe trains on ground truth or on the predictions
-      of a teacher network, either from scratch or from existing weights.
+    description: Training recipes, under names that you choose.
     type: object
     propertyNames: {$ref: "#/$defs/name"}
     additionalProperties:
@@ -550,84 +436,69 @@ properties:
       required: [validation]
       properties:
         validation:
-          description: >-
-            List of `{dataset, split}` on which the trained network is evaluated. The errors are written to the metadata
-            file of the weights.
+          description: List of `{dataset, split}` on which the trained network is evaluated.
           type: array
           minItems: 1
           items: {$ref: "#/$defs/split_reference"}
         start:
-          description: >-
-            Weights that initialize the network, such as Scene Flow weights when training for KITTI. They must belong to
-            the same architecture.
+          description: Initial weights, of the same architecture.
           type: object
           additionalProperties: false
           required: [weights]
           properties:
             network:
-              description: >-
-                Name in `networks` of the network that provides the initial weights. The default is the network being
-                trained.
+              description: Network that provides them. The default is the trained network.
               $ref: "#/$defs/name"
             weights:
-              description: Name of the initial weights in that network's `weights`.
+              description: Name of its weights.
               $ref: "#/$defs/name"
         teacher:
           description: >-
-            Teacher network for distillation. Its predictions are used as labels for the pairs without ground truth, at
-            the pixels that pass a left-right consistency check. The labels are computed once and shared by all networks
-            distilled from this teacher. Distillation is designed for short training runs. Its random crops differ from
-            those of ordinary training. For PSMNet, DeepPruner and AANet, the weight initialization and the loss differ
-            as well. This key requires `crop_size`.
+            Network whose predictions label the pairs without ground truth, where they pass a left-right check. This
+            selects a short distillation, with its own crops, initialization and loss, and requires `crop_size`.
           type: object
           additionalProperties: false
           required: [network, weights]
           properties:
             network:
-              description: Name of the teacher in `networks`.
+              description: Name of the teacher.
               $ref: "#/$defs/name"
             weights:
-              description: Name of the teacher's weights.
+              description: Name of its weights.
               $ref: "#/$defs/name"
             pairs:
-              description: >-
-                Maximum number of pairs that the teacher labels. They are chosen at even intervals among the pairs
-                without ground truth. The other pairs without ground truth are not used for training.
+              description: Maximum number of labeled pairs, chosen at even intervals. Unlabeled pairs are not used.
               $ref: "#/$defs/count"
               default: 400
         features:
           description: >-
-            Initialize only the feature extractor from another network. This key cannot be combined with `start`. Both
-            networks must use PSMNet's feature extractor, as PSMNet, DeepPruner and their deformable variants do.
-            Deformable convolutions that the other network lacks start with zero offsets.
+            Instead of `start`, copy only the feature extractor. Both networks must be variants of PSMNet or DeepPruner.
           type: object
           additionalProperties: false
           required: [network, weights]
           properties:
             network:
-              description: Name in `networks` of the network that provides the feature extractor.
+              description: Network that provides the extractor.
               $ref: "#/$defs/name"
             weights:
-              description: Name of that network's weights.
+              description: Name of its weights.
               $ref: "#/$defs/name"
         feature_rate:
           description: >-
-            Learning-rate multiplier for a feature extractor of the kind that PSMNet and DeepPruner use. A value of 0
-            freezes the feature extractor. If this key is set, the batch-norm statistics of the feature extractor are
-            not updated. This key requires `teacher`.
+            Learning-rate factor for that kind of extractor, whose batch-norm statistics are then frozen. Requires
+            `teacher`.
           type: number
           minimum: 0
         offset_rate:
           description: >-
-            Learning-rate multiplier for the layers that predict the offsets of deformable convolutions. These layers
-            are trained even inside a feature extractor that `feature_rate: 0` freezes. The default is 1. This key
-            requires `teacher`.
+            Learning-rate factor for the offsets of deformable convolutions, even in a frozen extractor. The default is
+            1. Requires `teacher`.
           type: number
           minimum: 0
       dependentRequired: {teacher: [crop_size], feature_rate: [teacher], offset_rate: [teacher]}
 
   finetuning:
-    description: Recipes for adversarial fine-tuning against SUPs, under names that you choose.
+    description: Recipes for adversarial fine-tuning, under names that you choose.
     type: object
     propertyNames: {$ref: "#/$defs/name"}
     additionalProperties:
@@ -638,9 +509,7 @@ properties:
       properties:
         validation:
           description: >-
-            `{dataset, split}` on which the errors in the training history are measured. The history lists the errors
-            against the ground truth on clean pairs. A recipe with `sups` adds the errors under the SUP with the largest
-            epsilon.
+            `{dataset, split}` on which the errors of the training history are measured.
           $ref: "#/$defs/split_reference"
         start:
           description: Weights to fine-tune.
@@ -649,95 +518,82 @@ properties:
           required: [network, weights]
           properties:
             network:
-              description: Name of the original network in `networks`.
+              description: Name of the original network.
               $ref: "#/$defs/name"
             weights:
-              description: Name of the original network's weights.
+              description: Name of its weights.
               $ref: "#/$defs/name"
         teacher:
           description: >-
-            Network whose clean predictions label the pairs without ground truth, as in a training recipe. To adapt the
-            guard's fallback to a network, fine-tune the fallback with that network as its teacher.
+            Network that labels the pairs without ground truth, such as the network to which a guard's fallback is
+            adapted.
           type: object
           additionalProperties: false
           required: [network, weights]
           properties:
             network:
-              description: Name of the teacher in `networks`.
+              description: Name of the teacher.
               $ref: "#/$defs/name"
             weights:
-              description: Name of the teacher's weights.
+              description: Name of its weights.
               $ref: "#/$defs/name"
             pairs:
-              description: >-
-                Maximum number of pairs that the teacher labels. They are chosen at even intervals among the pairs
-                without ground truth. The other pairs without ground truth are not used for training.
+              description: Maximum number of labeled pairs.
               $ref: "#/$defs/count"
               default: 400
         sups:
-          description: >-
-            Fine-tune on batches that are perturbed with fixed, previously optimized SUPs. Set either `sups` or
-            `alternating`.
+          description: Train against fixed SUPs, as the paper does. Set either `sups` or `alternating`.
           type: object
           additionalProperties: false
           required: [sources, sizes, epsilons]
           properties:
             sources:
-              description: Names of the sources, from the top-level `sups.sources`, whose SUPs are used.
+              description: Their sources in `sups.sources`.
               $ref: "#/$defs/names"
             sizes:
-              description: Tile sizes of the SUPs to use, in the format of the top-level `sups.sizes`.
+              description: Their tile sizes.
               $ref: "#/$defs/tile_sizes"
             epsilons:
-              description: Epsilons of the SUPs to use.
+              description: Their epsilons.
               $ref: "#/$defs/epsilons"
             seeds:
-              description: Seeds of the SUPs to use.
+              description: Their seeds.
               $ref: "#/$defs/seeds"
               default: [0]
         alternating:
           description: >-
-            Alternate between attacks on the current weights and training against all attacks so far, as `supcore
-            defend` does. No ground truth is needed: where it is missing, the labels are the original network's clean
-            predictions that pass a left-right consistency check. At most 400 of the training pairs are used, and each
-            batch is drawn at random, even with `epochs`. This method requires `crop_size`, and ignores
-            `augmentation.vertical_flip` and `augmentation.input_diversity`. Use `{}` for the default settings.
-            `config/overlays/compare/defense_kitti.yaml` contains complete recipes with the defaults of the command.
+            Alternate between attacks and training, as `supcore defend` does; `{}` selects the defaults. This method
+            needs no ground truth, uses at most 400 pairs, requires `crop_size`, and ignores `vertical_flip` and
+            `input_diversity`. See `config/overlays/compare/defense_kitti.yaml` for complete recipes.
           type: object
           additionalProperties: false
           properties:
             epsilons:
-              description: >-
-                Perturbation bounds, for images in [0, 1]. One of them is drawn at random for each perturbed crop. The
-                default is that of `supcore defend`.
+              description: Epsilons, of which each perturbed crop draws one. The default is that of `supcore defend`.
               $ref: "#/$defs/epsilons"
             attacks:
-              description: Number of pauses in which the network is attacked. The default grows with the number of steps.
+              description: Number of attacks. The default grows with the steps.
               type: integer
               minimum: 0
             original_share:
               description: >-
-                The final weights are a weighted average of the fine-tuned and the original weights. This is the
-                fraction of the original weights, in [0, 1). Higher values preserve more accuracy on clean images. The
-                default is 0.
+                Fraction of the original weights in the saved blend, in [0, 1). Higher values preserve more clean
+                accuracy. The default is 0.
               type: number
               minimum: 0
               exclusiveMaximum: 1
             ground_truth:
-              description: >-
-                If `true`, the default, ground truth is used as the label wherever it is available, instead of the
-                network's prediction.
+              description: If `false`, predictions are the labels even where ground truth exists.
               type: boolean
         probability:
           description: >-
-            Probability of applying a perturbation. With `sups`, it applies to a whole batch, and the default is 0.5.
-            With `alternating`, it applies to each crop, and the default is that of `supcore defend`.
+            Probability of perturbing a batch with `sups` (default 0.5), or a crop with `alternating` (default as in
+            `supcore defend`).
           $ref: "#/$defs/probability"
         selection:
           description: >-
-            Which weights to keep. `last` keeps the weights of the final step. `best` keeps the checkpoint with the
-            lowest D1 on the perturbed validation pairs. The default is `best` in mode `as_published` and `last` in mode
-            `corrected`. With `alternating`, the weights of the final step are always kept.
+            Whether to keep the last weights, or those with the lowest D1 on the perturbed validation pairs. The default
+            is as for `sups.selection`. `alternating` always keeps the last.
           registry: selections
       oneOf:
         - required: [sups]
@@ -747,9 +603,7 @@ properties:
       then: {properties: {probability: {default: 0.5}}}
 
   studies:  # each study defines its keys in its module in supcore/studies
-    description: >-
-      Additional experiments. Each study writes a table `results/tables/<study>.csv`. Set an entry to `null` to remove
-      the study.
+    description: Additional experiments. Each writes `results/tables/<study>.csv`.
     type: object
     additionalProperties: false
 
@@ -804,60 +658,50 @@ $defs:
         minItems: 1
         items: {$ref: "#/$defs/split_reference"}
       steps:
-        description: Number of optimizer steps. Each step draws its pairs at random. Set either `steps` or `epochs`.
+        description: Number of steps, each on random pairs. Set either `steps` or `epochs`.
         $ref: "#/$defs/count"
       epochs:
-        description: >-
-          Number of passes over all pairs, in shuffled order. The last batch of a pass is used even if it is incomplete.
+        description: Number of passes over the shuffled pairs.
         $ref: "#/$defs/count"
       batch:
-        description: Number of stereo pairs per step, in total over all processes.
+        description: Pairs per step, over all processes.
         $ref: "#/$defs/batch"
       processes:
         description: >-
-          Number of processes among which each batch is divided. With `device: cuda`, each process uses one GPU. The
-          result equals that of a single process up to rounding, except for networks that draw random numbers, such as
-          DeepPruner.
+          Processes that share each batch, with one GPU each. They change only the rounding, unless the network draws
+          random numbers.
         $ref: "#/$defs/count"
         default: 1
       optimizer:
-        description: >-
-          Optimizer for the network's weights. The default is `adam`. `soap` (Vyas et al., 2024) takes longer per step,
-          and is intended for training runs of a few hundred steps.
+        description: The default is `adam`. `soap` takes longer per step, and suits runs of a few hundred steps.
         enum: [adam, soap]
       schedule:
-        description: >-
-          Learning-rate schedule. `one_cycle` increases the rate to `learning_rate` and then decreases it. `piecewise`
-          uses the constant rates in `learning_rates` one after another.
+        description: Learning-rate schedule.
         enum: [one_cycle, piecewise]
         default: one_cycle
       learning_rate:
-        description: Peak learning rate. It is required for the `one_cycle` schedule.
+        description: Peak rate, required for `one_cycle`.
         $ref: "#/$defs/positive"
       learning_rates:
-        description: List of successive learning rates. It is required for the `piecewise` schedule.
+        description: Successive constant rates, required for `piecewise`.
         type: array
         minItems: 1
         items: {$ref: "#/$defs/positive"}
       change_at:
-        description: >-
-          Epochs after which the `piecewise` schedule switches to the next learning rate, in increasing order. If the
-          recipe sets `steps`, the values are steps instead of epochs. The list must have one entry fewer than
-          `learning_rates`.
+        description: Epochs, or steps if `steps` is set, after which `piecewise` switches to the next rate.
         type: array
         uniqueItems: true
         items: {$ref: "#/$defs/count"}
       image_size:
         description: >-
-          `[height, width]` in pixels to which the training pairs are resized before cropping. If the key is omitted,
-          they are not resized.
+          `[height, width]` to which pairs are resized before cropping. By default, they are not resized.
         $ref: "#/$defs/size"
       crop_size:
         description: >-
-          `[height, width]` in pixels of the random training crops. If the key is omitted, whole pairs are used.
+          `[height, width]` of the random crops. The default is whole pairs.
         $ref: "#/$defs/size"
       augmentation:
-        description: Random augmentation of the training pairs.
+        description: Random changes of the training pairs.
         type: object
         additionalProperties: false
         properties:
@@ -865,89 +709,76 @@ $defs:
             description: Probability of flipping a pair upside down. The default is 0.5.
             $ref: "#/$defs/probability"
           inverted_flip:
-            description: >-
-              If `true`, `vertical_flip` is the probability of not flipping, as in the paper's code. A `vertical_flip`
-              of 1 then disables flipping.
+            description: If `true`, `vertical_flip` is the probability of not flipping, as in the paper's code.
             type: boolean
           color:
             description: >-
-              Largest relative change of brightness and contrast, in [0, 1]. Each color channel is also scaled, by up to
-              half of this amount. Both views receive the same change. The default is 0.3.
+              Largest relative change of brightness and contrast, for both views alike. Colors change by half as much.
+              The default is 0.3.
             $ref: "#/$defs/probability"
           view_color:
-            description: Like `color`, but the change is drawn separately for each view. The default is 0.03.
+            description: Like `color`, but for each view separately. The default is 0.03.
             $ref: "#/$defs/probability"
           noise:
-            description: Largest standard deviation of added Gaussian noise, for images in [0, 1]. The default is 0.
+            description: Largest standard deviation of Gaussian noise. The default is 0.
             type: number
             minimum: 0
           input_diversity:
-            description: >-
-              Probability that a batch is shrunk to between 90 and 100 % of its height and width, and then padded back
-              to its original size. The default is 0.
+            description: Probability of shrinking a batch by up to 10 % and padding it. The default is 0.
             $ref: "#/$defs/probability"
           skip_last_offset:
             description: >-
-              If `true`, crops never include the last row or column of an image, as in the paper's fine-tuning code.
-              This does not hold for a crop as large as the image, or for recipes with `teacher` or `alternating`.
+              If `true`, crops omit the last row and column, as in the paper's code. Ignored with `teacher` or
+              `alternating`.
             type: boolean
       deformable:
-        description: >-
-          Convert 3×3 convolutions into deformable convolutions before training starts. The resulting weights can be
-          loaded like any other weights.
+        description: Make 3×3 convolutions deformable before training.
         type: object
         additionalProperties: false
         required: [layers]
         properties:
           layers:
-            description: >-
-              Names of the convolutions to convert, as listed by `named_modules()`. The wildcard `*` matches any text.
+            description: Their names in `named_modules()`, with `*` as a wildcard.
             type: array
             minItems: 1
             items: {type: string}
           offsets:
             description: >-
-              `learned` offsets are predicted from the input and are initially zero. `fixed` offsets are always half a
-              feature-map cell along both axes, which blurs the features.
+              `learned` offsets start at zero. `fixed` offsets are half a cell, which blurs the features.
             enum: [learned, fixed]
             default: learned
       trainable:
         description: >-
-          Names of the layers to train, as listed by `named_modules()`. The wildcard `*` matches any text. The weights
-          of all other layers are frozen. The default is to train all layers. Batch-norm statistics are controlled
-          separately, by `freeze_batch_norm_from`.
+          Names of the layers to train, with `*` as a wildcard. The default is all. Batch-norm statistics are not
+          affected.
         type: array
         minItems: 1
         items: {type: string}
       max_target:
-        description: Ground-truth disparities of at least this value, in pixels, are ignored during training.
+        description: Ground truth of at least this many pixels is ignored.
         $ref: "#/$defs/positive"
       zero_is_truth:
         description: >-
-          If `true`, a disparity of 0 is treated as valid ground truth, as the paper's code does for Scene Flow.
-          Otherwise, 0 marks missing ground truth. Recipes with `teacher` or `alternating` always treat 0 as missing.
+          If `true`, a disparity of 0 is ground truth instead of a gap. Ignored with `teacher` or `alternating`.
         type: boolean
         default: false
       gradient_clip:
-        description: Maximum norm of the gradient. `null` disables gradient clipping.
+        description: Maximum norm of the gradient, or `null` for no limit.
         type: [number, "null"]
         exclusiveMinimum: 0
         default: 5.0
       freeze_batch_norm_from:
-        description: >-
-          Epoch, counted from 0, from which batch-norm statistics are no longer updated. If the recipe sets `steps`, the
-          value is a step instead of an epoch. If the key is omitted, the statistics are updated throughout.
+        description: Epoch, or step if `steps` is set, from which batch-norm statistics are frozen, counted from 0.
         type: integer
         minimum: 0
       batch_norm_groups:
         description: >-
-          Number of equal parts of a batch for which batch-norm statistics are computed separately. This reproduces
-          running the paper's code on that many GPUs. With 1, the statistics cover the whole batch. Any other value must
-          be a multiple of `processes`.
+          Parts of a batch with separate batch-norm statistics, as on that many GPUs. It must be 1 or a multiple of
+          `processes`.
         $ref: "#/$defs/count"
         default: 1
       checkpoint_every:
-        description: Interval, in steps, at which a checkpoint is saved and a row is added to the training history.
+        description: Steps between checkpoints and rows of the history.
         $ref: "#/$defs/count"
         default: 250
     oneOf:
@@ -964,80 +795,62 @@ $defs:
     properties:
       layout:
         description: >-
-          How the dataset's files are named and arranged on disk. Three layouts provide their own pairs: `synthetic`
-          renders pairs, `motorcycle` is the real pair included in scikit-image, and `oak_d` provides twelve pairs
-          without ground truth from the package stereodemo. The import path of your own layout is also accepted.
+          How the files are arranged, or the import path of your own layout. The layouts `synthetic` (rendered),
+          `motorcycle` (one real pair) and `oak_d` (twelve pairs without ground truth) provide their own pairs.
         registry: layouts
       root:
         description: >-
-          Root folder of a dataset on disk, or a symbolic link to it. Depending on the layout, this is the folder that
-          contains `training/`, `frames_finalpass/` or the date folders of KITTI raw, for example. For `eth3d`,
-          `middeval3`, `middlebury2005` and `middlebury2006`, the dataset is downloaded if `root` is omitted, and `root`
-          can also point to the dataset's archives.
+          Folder of the dataset. `eth3d`, `middeval3`, `middlebury2005` and `middlebury2006` are downloaded if it is
+          omitted, and can also be read from their archives.
         $ref: "#/$defs/path"
       splits:
         description: >-
-          Subsets of the dataset, under names that you choose. For a synthetic dataset, a split is a number of pairs or
-          `{count, image_size, max_disparity}`. For a dataset on disk, a split is a slice such as `":160"` or a list of
-          distinct, quoted frame names such as `["000150_10"]`. A list entry that ends in a slash selects all pairs in
-          that folder. For KITTI 2012 and 2015, slices refer to frame numbers, so `"160:"` selects frame 000160 and all
-          later frames even if some frames are missing or excluded. For other datasets, slices refer to positions in the
-          sorted list of pairs, in which `frame_2` comes before `frame_10`. Pairs that are listed in a table keep the
-          table's order.
+          Named subsets. A split is a slice such as `":160"`, or a list of quoted frame names and of folders that end in
+          a slash. Slices refer to frame numbers in KITTI 2012 and 2015, and otherwise to positions in natural order, or
+          in the order of a table. A synthetic split is a number of pairs, or `{count, image_size, max_disparity}`.
         type: object
         minProperties: 1
         propertyNames: {$ref: "#/$defs/name"}
         additionalProperties:
           type: [integer, string, array, object]
       layout_options:  # names and types are those of the layout's function
-        description: Options of the layout, such as `occlusions`. They are listed in `docs/reference/layouts.md`.
+        description: Options of the layout, as listed in `docs/reference/layouts.md`.
         type: object
         additionalProperties: {minItems: 1, if: {type: string}, then: {$ref: "#/$defs/path"}}
       exclude:
         description: >-
-          Path of a text file that lists pairs to exclude before the splits are selected. Each line is the path of a
-          left image or of a folder, such as a KITTI raw drive, relative to `root`. `#` starts a comment. A line that
-          matches no pair is an error, or only a warning if the dataset on disk is known to be incomplete.
+          Text file with one left image or folder per line, relative to `root`. These pairs are removed before the
+          splits are selected. `#` starts a comment.
         $ref: "#/$defs/path"
       fit:
-        description: >-
-          How pairs are brought to `image_size`. `resize` (the default) rescales them, as in the paper. `crop` removes
-          columns on the right and rows at the bottom, which leaves the remaining pixels and disparities unchanged.
+        description: Whether pairs are resized to `image_size` (the default), or cropped on the right and at the bottom.
         enum: [resize, crop]
       value_range:
         description: >-
-          `[low, high]`, the stored pixel values that represent black and white in both views. Epsilon is a fraction of
-          this range.
+          `[low, high]`, the stored values of black and white. Epsilon is a fraction of this range.
         type: array
         items: {type: number}
         minItems: 2
         maxItems: 2
       cache:
         description: >-
-          If `true`, each pair is decoded and resized once and stored in the folder `cache` under `pathvars.shared`. A
-          cached pair loads much faster than its original files. Training and fine-tuning recipes do not use
-          the cache. The cache for KITTI raw at 256 × 640 requires 47 GB.
+          If `true`, resized pairs are cached on disk for attacks and evaluations. KITTI raw at 256 × 640 needs 47 GB.
         type: boolean
         default: false
       sequence:
         description: >-
-          Whether the pairs are frames of a single recording; by default, this is detected from the layout and the
-          images. Such frames are not independent samples, so the tables report no confidence intervals over images for
-          this dataset, and no verdict on a published number or claim is based on it.
+          Whether the pairs are frames of one recording, which receive no confidence intervals. By default, this is
+          detected.
         type: boolean
       scene:
-        description: Type of scene to render. It is required for the `synthetic` layout.
+        description: Type of scene, required for `synthetic`.
         registry: scenes
       max_disparity:
-        description: >-
-          Largest disparity of synthetic pairs, in pixels. The default is 0.18 times the width at which the pairs are
-          rendered.
+        description: Largest disparity of synthetic pairs, in pixels. The default is 0.18 times their width.
         $ref: "#/$defs/positive"
       image_size:
         description: >-
-          `[height, width]` in pixels at which SUPs are optimized and evaluated on this dataset. The default is the
-          top-level `image_size`. For a synthetic dataset, this key only sets the size at which pairs are rendered, and
-          the pairs are then resized to the top-level `image_size`.
+          Overrides the top-level `image_size`. For `synthetic`, it sets only the size at which pairs are rendered.
         $ref: "#/$defs/size"
     allOf:
       - if: {required: [layout], properties: {layout: {const: synthetic}}}
@@ -1090,55 +903,41 @@ $defs:
     properties:
       architecture:
         description: >-
-          Name of the architecture. The default is the name of the network's entry in `networks`. Besides the built-in
-          names, you can use `stereo_matching/NAME` for a network from the package stereo-matching, and
-          `package.module:Name`, `file.py:Name` or the path of an ONNX file for your own network (see
-          `docs/how-to/own-network.md`).
+          A built-in architecture, `stereo_matching/NAME`, or your own `package.module:Name`, `file.py:Name` or ONNX
+          file. The default is the network's name.
         $ref: "#/$defs/architecture"
       options:
-        description: >-
-          Options of the architecture, such as `base_channels`. For a built-in architecture, the defaults are those of
-          the published network.
+        description: Options of the architecture, such as `base_channels`.
         type: object
       files:
         description: >-
-          Files and folders that your network reads through compiled code or an external program. If their contents
-          change, the network's results are recomputed. Files that are opened from Python are tracked automatically,
-          unless they are in a system folder, an installed package or a cache such as `~/.cache`.
+          Files and folders whose changes invalidate the network's results, in addition to those that its Python code
+          reads.
         type: array
         items: {type: string, minLength: 1}
       guard:
         description: >-
-          If `true`, the network is evaluated and attacked with a guard, which keeps its disparities where the two views
-          confirm them and uses the included fallback elsewhere. The value can also be the path of a fallback that
-          `supcore defend --guard` has written. Recipes train the network without its guard.
+          `true` evaluates and attacks the network with a guard, and a path selects a fallback from `supcore defend
+          --guard`. Recipes train the unguarded network.
         type: [boolean, string]
         minLength: 1
       target_only:
-        description: >-
-          If `true`, the network is evaluated, but no SUPs are optimized on it with gradients. Use this for a network
-          that has no gradients, for example.
+        description: If `true`, the network is evaluated, but not attacked with gradients.
         type: boolean
         default: false
       key:
-        description: >-
-          If `weights` is the path of a file that contains several state dicts, the entry to load. This corresponds to
-          the command-line option `--key`.
+        description: Entry to load from a weights file with several state dicts, like `--key`.
         type: string
         minLength: 1
       prefix:
-        description: >-
-          If `weights` is the path of a file, the prefix to add to every parameter name in the file. By default, the
-          prefix is detected automatically.
+        description: Prefix for the parameter names in a weights file, such as `net.`. By default, it is detected.
         type: string
       weights:
         description: >-
-          Weights of the network. The short form is a single value, as for `--weights`. It can be a name listed by
-          `supcore networks`, a file path, or an address `hf://owner/name/file`. With the short form, the network is
-          evaluated and attacked without any additional entries in `sups` or `evaluation`. Omit the key for an ONNX
-          file, or for code that loads its own weights. To define several sets of weights, use a mapping with names that
-          you choose. Each entry of the mapping needs exactly one of `bundled`, `registry`, `hub`, `train`, `finetune`
-          and `untrained`. Set an entry to `null` to remove it and everything that depends on it.
+          A name from `supcore networks`, a path or `hf://owner/name/file`, as for `--weights`. Omit it for an ONNX
+          file, or for code that loads its own weights. To define several sets, use a mapping whose entries each have
+          one of `bundled`, `registry`, `hub`, `train`, `finetune` and `untrained`, and select among them in `sups` and
+          `evaluation`.
         type: [object, string]
         pattern: '^[^\x00-\x1f]*$'
         minProperties: 1
@@ -1148,53 +947,47 @@ $defs:
           additionalProperties: false
           properties:
             bundled:
-              description: Path of a local weights file.
+              description: Path of a PyTorch or safetensors file.
               $ref: "#/$defs/path"
             key:
-              description: Entry to load from a `bundled` PyTorch file that contains several state dicts.
+              description: Like `key`, for a `bundled` file.
               type: string
               minLength: 1
             prefix:
-              description: >-
-                Prefix to add to every parameter name in a `bundled` file, such as `net.` if your network stores the
-                module as `self.net`. By default, the prefix is detected automatically.
+              description: Like `prefix`, for a `bundled` file.
               type: string
             registry:
-              description: >-
-                Name of pretrained weights in the weights registry, which is `weights.yaml` by default. Options that the
-                registry lists for these weights override the network's `options`.
+              description: Name in the weights registry, whose options override the network's.
               type: string
               minLength: 1
             hub:
-              description: Repository on the Hugging Face Hub, as `owner/name`. This key requires `file`.
+              description: Repository on the Hugging Face Hub, as `owner/name`.
               type: string
             file:
-              description: Path of the weights file within the `hub` repository.
+              description: Path within that repository.
               type: string
             revision:
-              description: >-
-                Branch, tag or commit of the `hub` repository. The default is `main`. Only a commit guarantees that the
-                file never changes.
+              description: Its branch, tag or commit. The default is `main`, which can change.
               type: string
             train:
-              description: Name of the recipe in `training` that produces these weights.
+              description: Recipe in `training` that produces the weights.
               $ref: "#/$defs/name"
             finetune:
-              description: Name of the recipe in `finetuning` that produces these weights.
+              description: Recipe in `finetuning` that produces the weights.
               $ref: "#/$defs/name"
             seed:
               description: >-
-                Random seed of the training run that produces these weights. Training runs with the same seed and recipe
-                receive the same batches. By default, every set of weights has a different seed.
+                Seed of the training run. Runs with the same seed and recipe receive the same batches. By default, all
+                seeds differ.
               type: integer
               minimum: 0
             untrained:
               description: >-
-                Do not load a weights file. With `true`, the network's initial weights are used, even if they are
-                random. With `false`, the network must either have no parameters or load them itself.
+                Load no file. `true` accepts random weights; `false` requires a network that has no parameters or loads
+                them itself.
               type: boolean
             options:
-              description: Additional network options for these weights. They override the network's `options`.
+              description: Options that override the network's for these weights.
               type: object
           dependentRequired: {key: [bundled], prefix: [bundled], hub: [file], file: [hub], revision: [hub]}
           oneOf:

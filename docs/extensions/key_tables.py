@@ -19,7 +19,7 @@ TABLE = re.compile(r"(<!-- keys of (\S+) -->\n).*?(<!-- end of keys -->\n)", re.
 # How a reference to another key begins. Other references are to types.
 COMMON = "#/properties/"
 # The description of the keys that are such references.
-OVERRIDES = "Override the key of the same name in `sups` (or the top-level `precision`) for this source only."
+OVERRIDES = "Override the key of the same name for this source."
 
 Rule = dict[str, Any]  # the part of the schema for a key
 
@@ -114,7 +114,7 @@ def meaning(rule: Rule) -> str:
     description = f"{resolved(rule)['description'].removesuffix('.')}."  # a study's description has no final period
     names = values(rule)
     if names:
-        return f"{description} Allowed values: {names}."
+        return f"{description} Values: {names}."
     return description
 
 

@@ -31,7 +31,8 @@ def link_targets(page):
 
 def test_every_entry_of_the_folder_is_described():
     assert set(rows("file")) == entries(FOLDER)
-    assert set(rows("folder")) == entries(FOLDER / "overlays")
+    named_after_a_file = {f"overlays/{path.stem}/" for path in FOLDER.glob("*.yaml")} | {"overlays/demo/"}
+    assert set(rows("folder")) == entries(FOLDER / "overlays") - named_after_a_file
 
 
 def test_the_defined_links_resolve():
