@@ -28,15 +28,13 @@ nav:
   - Guide:
       - Start: index.md
       - The demo: tutorial/demo.md
-      - Your network in the paper's table: how-to/compare.md
       - Your own network: how-to/own-network.md
       - In your own script: how-to/own-script.md
-      - Guard a network: how-to/guard.md
-      - Test and defend a network: how-to/defense.md
-      - Other data and networks:
+      - Protect a network: how-to/defense.md
+      - Your network in the paper's table: how-to/compare.md
+      - Other data:
           - Your own pairs: how-to/own-pairs.md
           - Datasets: how-to/data-sets.md
-          - Pretrained networks: tutorial/released.md
       - Reproduce the results: how-to/reproduce.md
       - GPUs and clusters:
           - Installation and GPUs: how-to/machines.md
@@ -53,7 +51,7 @@ nav:
       - Differences from the authors' code: explanation/quirks.md
   - Results:
       - The paper, reproduced: explanation/results.md
-      - The benchmark and the defense: explanation/benchmark.md
+      - The leaderboard: explanation/benchmark.md
       - Camera-rig faults: explanation/rig.md
       - Methods and full tables:
           - reference_results/README.md
@@ -83,12 +81,10 @@ nav:
           - "The guard's fallback": reference/networks/fallback.md
       - Conventions of your network: reference/conventions.md
       - Dataset layouts: reference/layouts.md
-      - Other runs: reference/runs.md
       - The paper's grid: reference/paper-grid.md
       - Configuration: reference/configuration.md
       - Commands: reference/commands.md
       - Files and columns: reference/files.md
-      - Upgrading: reference/earlier-names.md
       - The library:
           - reference/api/index.md
           - Networks and training: reference/api/networks.md

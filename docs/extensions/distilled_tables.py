@@ -1,6 +1,5 @@
 """The evidence on claims 5 and 6, for the marks of ``result_tables.py``.
 
-- ``<!-- strongest: FOLDER -->`` has each network's error under its own SUPs, beside the strongest SUP of its column.
 - ``<!-- added: FOLDER -->`` has the error that the paper's corruptions add, on average.
 - ``<!-- starts: FOLDER -->`` has the candidates of each SUP, and its likeness to the control's stripes at any phase.
 - ``<!-- features: FOLDER -->`` has both correlations at the end of each encoder.
@@ -22,47 +21,6 @@ PERIOD = 8  # px, of the control
 def _errors(folder: str, table: str) -> pd.DataFrame:
     """The rows of a stored table that are against the ground truth of KITTI 2015."""
     return pd.read_csv(STORED / folder / f"{table}.csv").query("dataset == 'kitti2015' and reference == 'ground_truth'")
-
-
-def strongest(folder: str) -> str:
-    """D1 in percent at the largest epsilon. A cell of own SUPs lists their seeds."""
-    errors = _errors(folder, "transfer")
-    clean = errors[errors["source"] == CLEAN].set_index("target")["d1_mean"]
-    attacked = errors[(errors["epsilon"] == errors["epsilon"].max()) & (errors["source"] != NOISE)]
-    printed = []
-    for network in ordered(attacked["target"]):
-        column = attacked[attacked["target"] == network].sort_values("seed")
-        white_box = column.loc[column["source"] == network, "d1_mean"]
-        winner = column.loc[column["d1_mean"].idxmax()]
-        cells = {"network": display_name(network), "clean": f"{clean[network]:.1f}"}
-        cells["white-box SUPs"] = " / ".join(f"{error:.1f}" for error in white_box)
-        cells["strongest SUP"] = f"{winner['d1_mean']:.1f}"
-        cells["source of the strongest SUP"] = display_name(winner["source"])
-        printed.append(cells)
-    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-def starts(folder: str) -> str:
-    """The validation D1 of each candidate in percent, and how many signs of the result are those of plain stripes."""
-    printed = []
-    for file in sorted((STORED / folder / "run/sups").glob("*/*/*/*/sup.safetensors")):
-        tiles, header = read_tensors(file)
-        signs = torch.stack((tiles["left"], tiles["right"])).sign()
-        shares = []
-        for offset in range(PERIOD):
-            stripes = draw_pattern({"period": PERIOD, "offset": offset}, signs.shape[2:], 1.0)
-            shares.append(100 * float((signs == stripes).double().mean()))
-        if "start" not in header:
-            continue
-        cells = {"source": display_name(header["source"]), "ε": f"{header['epsilon']:g}"}
-        cells["seed"] = file.parent.name.removeprefix("seed")
-        for name in ("zero", "stripes", "refined stripes"):
-            score = f"{header['candidates'][name]:.1f}"
-            cells[name] = f"**{score}**" if header.get("start") == name else score
-        cells["matching signs (%)"] = f"{max(shares):.1f}"
-        cells["best offset (px)"] = str(shares.index(max(shares)))
-        printed.append(cells)
-    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 def added(folder: str) -> str:

@@ -1,12 +1,10 @@
 """The tables of the experiment ``defense_kitti``, for the marks of ``result_tables.py``.
 
-- ``<!-- included: FOLDER -->`` contains the clean and the worst errors of the included weights.
-- ``<!-- converged: FOLDER -->`` contains each converged attack on these weights.
-- ``<!-- defended: FOLDER -->`` contains the medians over the training runs of each network and method.
+- ``<!-- converged: FOLDER -->`` contains each converged attack on the included weights.
 - ``<!-- runs: FOLDER -->`` contains the errors of each training run under each tool.
 - ``<!-- effects: FOLDER -->`` contains the clean errors on other data, and the CPU times.
 
-The other tables also contain the runs in the subfolders of ``FOLDER``.
+The last two tables also contain the runs in the subfolders of ``FOLDER``.
 """
 
 from pathlib import Path
@@ -35,7 +33,7 @@ ATTACKS = {
 }
 
 
-def _runs(folder: str) -> pd.DataFrame:
+def training_runs(folder: str) -> pd.DataFrame:
     """Return the rows of :func:`_runs_in` for a folder and its subfolders, in the order of the tables."""
     folders = [file.parent for file in sorted((STORED / folder).rglob("costs.csv"))]
     runs = pd.concat(map(_runs_in, folders)).drop_duplicates(["network", "method", "seed"])
@@ -60,31 +58,15 @@ def _runs_in(folder: Path) -> pd.DataFrame:
     return runs
 
 
-def _table(runs: pd.DataFrame, columns: dict[str, str], lists_runs: bool) -> str:
-    """Format one row per network and method. A cell is the median over the training runs, or lists all of them."""
+def _table(runs: pd.DataFrame, columns: dict[str, str]) -> str:
+    """Format one row per network and method. A cell lists the training runs."""
     printed = []
     for (network, method), rows in runs.groupby(["network", "method"], observed=True):
         cells = {"network": display_name(str(network)), "method": METHODS[str(method)]}
         for heading, column in columns.items():
-            values = rows[column].dropna()
-            shown = values if lists_runs or values.empty else [values.median()]
             digits = 2 if column == "share" else 1
-            cells[heading] = " / ".join(f"{value:.{digits}f}" for value in shown)
+            cells[heading] = " / ".join(f"{value:.{digits}f}" for value in rows[column].dropna())
         printed.append(cells)
-    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-def included(folder: str) -> str:
-    """The table for the mark ``included``. The worst error is the highest one under any stored attack."""
-    attacks = pd.read_csv(STORED / folder / "converged.csv")
-    costs = pd.concat(pd.read_csv(file, index_col="target") for file in sorted((STORED / folder).rglob("costs.csv")))
-    printed = []
-    for network, rows in attacks.groupby("network"):
-        weights = costs.loc[f"{network}_defended_kitti"]
-        errors = {"clean": weights["kitti"], "under short attacks": weights["benchmark"]}
-        errors["worst"] = max(rows["d1"].max(), weights["benchmark"])
-        errors["clean, DrivingStereo"] = weights["driving_stereo"]
-        printed.append({"network": display_name(str(network))} | {key: f"{d1:.1f}" for key, d1 in errors.items()})
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
@@ -101,18 +83,12 @@ def converged(folder: str) -> str:
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
-def medians(folder: str) -> str:
-    """The table for the mark ``defended``."""
-    columns = {"clean": "kitti", "under short attacks": "worst", "clean, DrivingStereo": "driving_stereo"}
-    return _table(_runs(folder), columns, lists_runs=False)
-
-
 def each_run(folder: str) -> str:
     """The table for the mark ``runs``."""
     columns = {"clean": "kitti", "template": "template", "benchmark": "benchmark"}
     columns |= {"benchmark, 16 frames": "benchmark_on_16", "closing check": "check", "check's share": "share"}
-    runs = _runs(folder)
-    return _table(runs[runs["method"] != PRETRAINED], columns, lists_runs=True)
+    runs = training_runs(folder)
+    return _table(runs[runs["method"] != PRETRAINED], columns)
 
 
 def effects(folder: str) -> str:
@@ -120,4 +96,4 @@ def effects(folder: str) -> str:
     columns = {"tilted": "tilted", "DrivingStereo, cropped": "driving_stereo"}
     columns |= {"DrivingStereo, resized": "driving_stereo_resized"}
     columns |= {"training (CPU minutes)": "training_minutes", "check (CPU minutes)": "check_minutes"}
-    return _table(_runs(folder), columns, lists_runs=True)
+    return _table(training_runs(folder), columns)

@@ -25,6 +25,7 @@ from docs.extensions import (
     export_table,
     kitti_defense_tables,
     paper_tables,
+    protection_table,
     rig_tables,
     speed_table,
     stripe_tables,
@@ -42,7 +43,7 @@ from supcore.reporting.tabular.selection import stripe_searches
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / f"{folder}README.md" for folder in ("", "tests/benchmarks/", "reference_results/")]
 PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark", "rig")]
-PAGES += [REPOSITORY / "docs/reference/networks.md"]
+PAGES += [REPOSITORY / "docs/how-to/defense.md", REPOSITORY / "docs/reference/networks.md"]
 PAGES += sorted(REPOSITORY.glob("reference_results/*/README.md"))
 # A mark, the table below it, and the line that ends the table.
 TABLE = re.compile(r"(<!-- (\w+): ([^\n]+) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
@@ -151,7 +152,6 @@ MAKERS = {
     "ranking": ranking,
     "tolerance": rig_tables.table,
     "crops": crops,
-    "strongest": distilled_tables.strongest,
     "starts": distilled_tables.starts,
     "added": distilled_tables.added,
     "weights": weights_table.table,
@@ -165,9 +165,8 @@ MAKERS = {
     "tiles": study_tables.tiles,
     "paired": study_tables.paired,
     "finetuning": defense_tables.finetuning,
-    "included": kitti_defense_tables.included,
+    "defenses": protection_table.table,
     "converged": kitti_defense_tables.converged,
-    "defended": kitti_defense_tables.medians,
     "runs": kitti_defense_tables.each_run,
     "effects": kitti_defense_tables.effects,
     "benchmark": benchmark_tables.ranking,

@@ -75,7 +75,8 @@ def network_of_ones_own():
 
 
 def model_and_dataset():
-    images = torch.rand(5, 3, 64, 64, generator=torch.Generator().manual_seed(0))
+    # On faint texture, the error soon exceeds 50 %, which ends the attack.
+    images = 0.45 + 0.1 * torch.rand(5, 3, 64, 64, generator=torch.Generator().manual_seed(0))
     dataset = [{"left": left, "right": left.roll(-4, 2), "disparity": torch.full((64, 64), 4)} for left in images]
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)

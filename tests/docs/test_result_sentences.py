@@ -25,9 +25,9 @@ def test_the_verdicts_on_the_papers_numbers_follow_from_the_stored_errors_of_eve
         np.testing.assert_allclose(ours[column].astype(float), of_run[column], atol=1e-3)
 
     counts = ours[ours["ours"].notna()].drop_duplicates(KEY)["verdict"].value_counts()
-    readme = " ".join((REPOSITORY / "README.md").read_text(encoding="utf-8").split())
-    assert f"measured {counts.sum()} of the paper's {len(ours.drop_duplicates(KEY))} numbers" in readme
-    assert f"{counts['agrees']} agree, {counts['differs']} differ, and {counts['undecided']} are" in readme
+    page = " ".join((REPOSITORY / "docs/explanation/results.md").read_text(encoding="utf-8").split())
+    assert f"measured {counts.sum()} of the paper's {len(ours.drop_duplicates(KEY))} numbers" in page
+    assert f"{counts['agrees']} agree, {counts['differs']} differ, and {counts['undecided']} are" in page
 
 
 def test_the_interval_of_the_claim_on_transfer_is_the_one_that_the_manual_describes():

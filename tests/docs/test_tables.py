@@ -9,7 +9,6 @@ import torch
 from docs.extensions import key_tables, result_tables
 from supcore.evaluation.display_names import display_name
 from supcore.networks import NETWORKS, build_network
-from supcore.networks.loading.pretrained import weights_by_network
 from tests.configurations import REPOSITORY
 from tests.docs.blocks import blocks
 from tests.docs.public_names import reference_names
@@ -63,14 +62,6 @@ def test_the_map_for_contributors_has_every_top_level_entry_and_no_other():
     packages = [f"{file.parent.name}/" for file in library.glob("*/__init__.py")]
     modules = [file.name for file in library.glob("*.py") if not file.name.startswith("__")]
     assert sorted(shown) == sorted(packages + modules)
-
-
-def test_the_weights_in_readme_load_by_name():
-    rows = re.findall(r"^\| (`.+?) \| (`.+?) \|", (REPOSITORY / "README.md").read_text(encoding="utf-8"), re.MULTILINE)
-    assert len(rows) >= 5
-    known = weights_by_network()
-    for networks, names in ([re.findall(r"`(.+?)`", cell) for cell in row] for row in rows):
-        assert [network for network in networks if not set(names) <= set(known[network])] == []
 
 
 def test_ambiguous_cells_are_an_error():
