@@ -11,7 +11,7 @@ import torch
 
 from docs.extensions.stored_runs import STORED
 from supcore.attack.stripe.plain_stripes import draw_pattern
-from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
+from supcore.evaluation.columns import NO_CORRUPTION
 from supcore.evaluation.display_names import display_name, ordered
 from supcore.utils.files.tensors import read_tensors
 
@@ -21,6 +21,29 @@ PERIOD = 8  # px, of the control
 def _errors(folder: str, table: str) -> pd.DataFrame:
     """The rows of a stored table that are against the ground truth of KITTI 2015."""
     return pd.read_csv(STORED / folder / f"{table}.csv").query("dataset == 'kitti2015' and reference == 'ground_truth'")
+
+
+def starts(folder: str) -> str:
+    """The validation D1 of each candidate in percent, and how many signs of the result are those of plain stripes."""
+    printed = []
+    for file in sorted((STORED / folder / "run/sups").glob("*/*/*/*/sup.safetensors")):
+        tiles, header = read_tensors(file)
+        signs = torch.stack((tiles["left"], tiles["right"])).sign()
+        shares = []
+        for offset in range(PERIOD):
+            stripes = draw_pattern({"period": PERIOD, "offset": offset}, signs.shape[2:], 1.0)
+            shares.append(100 * float((signs == stripes).double().mean()))
+        if "start" not in header:
+            continue
+        cells = {"source": display_name(header["source"]), "ε": f"{header['epsilon']:g}"}
+        cells["seed"] = file.parent.name.removeprefix("seed")
+        for name in ("zero", "stripes", "refined stripes"):
+            score = f"{header['candidates'][name]:.1f}"
+            cells[name] = f"**{score}**" if header.get("start") == name else score
+        cells["matching signs (%)"] = f"{max(shares):.1f}"
+        cells["best offset (px)"] = str(shares.index(max(shares)))
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 def added(folder: str) -> str:
