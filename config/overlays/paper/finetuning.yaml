@@ -5,7 +5,13 @@
 # settings follow what the authors' code did, not what it was meant to do. AANet's images were never flipped, because
 # probability 1 means never; for the intended flip, remove inverted_flip and set vertical_flip: 0.5. The images of the
 # other networks were only cropped; the intended setting was input_diversity: 0.5. The authors' code has a script for
-# AANet only; the other networks use its numbers.
+# AANet only; the other networks use its numbers. These behaviors are reproduced, too:
+# - Batch-norm statistics are also updated on perturbed batches. To prevent this, set freeze_batch_norm_from: 0.
+# - Each of two GPUs normalizes its own four pairs. To normalize the whole batch, remove batch_norm_groups.
+# - Crops never include the last row or column. To include them, remove skip_last_offset.
+# - PSMNet and DeepPruner are trained on crops of the original images, but evaluated on downscaled ones. To train at the
+#   evaluated scale, change image_size and crop_size.
+# - The checkpoint with the lowest D1 on the perturbed test frames is kept. To avoid this leak, set selection: last.
 
 networks:
   psmnet_finetuned:

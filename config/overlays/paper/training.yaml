@@ -5,6 +5,16 @@
 # result. The KITTI recipes train on all pairs, including the reported ones, as published; to avoid that, use split
 # train instead of all. Networks that are not trained here keep their released weights and their SUPs from
 # config/paper.yaml: `shared` is the folder of that configuration, so they are not optimized again.
+#
+# The recipes follow the authors' code in these respects, too:
+# - The running batch-norm statistics are those of the first GPU. A smaller last batch is split as evenly as possible.
+# - A disparity of 0 is ground truth on Scene Flow (zero_is_truth), where negative and infinite values are read as 0.
+# - DeepPruner trains on Scene Flow for 65 epochs, because the KITTI script starts from sceneflow_64.tar.
+# - PSMNet's learning rate on Scene Flow is 1e-4 throughout, because the code overwrites the optimizer's initial value.
+# - Scene Flow is used in its final pass, whereas PSMNet's authors used the clean pass.
+# - On KITTI, half of the batches are shrunk by up to 10 % and padded with the mean color (input_diversity).
+# Two bugs of their PSMNet scripts are not reproduced. The scripts validate against overwritten ground truth and keep
+# the highest error, whereas we keep the last step. The KITTI script also loads a file that no script writes.
 
 pathvars:
   results: results/paper_training
