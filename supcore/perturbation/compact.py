@@ -1,11 +1,11 @@
 """Compact files for perturbations whose elements are all ±epsilon: stripe parameters, or one sign bit per element.
 
-Both are safetensors files whose header has ``format: 4``, and the height and width of the tiles in ``size``.
+Both are safetensors files whose header has ``format: 4``.
 
 - Stripes have no tensor. The header contains the fields of one :class:`Wave` in ``wave``, and of any further waves in
   ``added_waves``.
 - Other perturbations have the tensor ``signs``, with one bit for each element of the 2×3×h×w tiles: 1 for +epsilon and
-  0 for -epsilon. Within each byte, the most significant bit comes first.
+  0 for -epsilon. Within each byte, the most significant bit comes first. The header entry ``size`` is [h, w].
 """
 
 import hashlib
