@@ -23,6 +23,7 @@ dependencies:
       - typing-extensions>=4.12
       - gdown>=7.0.1
       - requests>=2.32
+      - tenacity>=9
       - pypi-simple>=1.6
       - huggingface-hub>=0.34
       - py7zr>=1.1.3

@@ -15,6 +15,7 @@ dependencies:
       - onnx>=1.17  # for the hash of an ONNX file
       # Released files are fetched before the first job.
       - gdown>=7.0.1
+      - tenacity>=9
       - pypi-simple>=1.6
       - huggingface-hub>=0.34
       - py7zr>=1.1.3

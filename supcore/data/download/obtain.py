@@ -10,7 +10,6 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -184,17 +183,19 @@ def _known_reason(error: BaseException) -> str | None:
     if isinstance(error, IncompleteRead | ConnectionResetError):
         return "the connection was lost"
     if not isinstance(error, OSError):
-        return None
+        return _drive_reason(error)
     if isinstance(error, socket.gaierror) or error.errno in _NO_CONNECTION:
         return f"no connection to the server or the proxy: {error.strerror}"
     refused_tunnel = re.match("Tunnel connection failed: (.*)", str(error))
     return f"the proxy refused the connection: {refused_tunnel[1]}" if refused_tunnel else None
 
 
-def _drive_reason(error: Exception) -> str:
-    """Return the first sentence of Google Drive's error page, which gdown embeds in its own error message."""
+def _drive_reason(error: BaseException) -> str | None:
+    """Return the first sentence of Google Drive's error page, as quoted by gdown; None for any other error."""
     quoted = re.match(r"Failed to retrieve file url: (.*?)\.(?: |$)", " ".join(str(error).split()))
-    if quoted is None or quoted[1].startswith("Cannot retrieve"):  # gdown's text for a page without an explanation
+    if quoted is None:
+        return None
+    if quoted[1].startswith("Cannot retrieve"):  # gdown's text for a page without an explanation
         return "Google Drive refused the download; the file may be private, deleted or over its quota"
     return f"Google Drive refused the download: {quoted[1]}"
 
@@ -203,41 +204,43 @@ def _drive_reason(error: Exception) -> str:
 # take half a second longer.
 def _from_web(url: str, target: Path, retry: Retry) -> None:
     import gdown
-    import requests
-    from gdown.exceptions import DownloadError as TransferError
-    from gdown.exceptions import FileURLRetrievalError
+    import tenacity
 
     # Google Drive gets gdown's default user agent, a recent Chrome. Other servers get the user agent "supcore", because
     # some of them reject outdated browser versions.
     is_drive = (urlsplit(url).hostname or "").endswith(".google.com")
-    # gdown resumes after a lost connection. It gives up after a server error such as 503, or if it cannot resume, so
-    # the remaining attempts then start from the first byte.
-    for attempt in range(retry.attempts):
-        is_last = attempt + 1 == retry.attempts
-        try:
+    # gdown resumes after a lost connection. Where it gives up early, the remaining attempts start from the first byte.
+    attempts = tenacity.Retrying(
+        retry=tenacity.retry_if_exception(_is_temporary),
+        stop=tenacity.stop_after_attempt(retry.attempts),
+        wait=tenacity.wait_exponential(retry.backoff),
+        reraise=True,
+    )
+    for attempt in attempts:
+        with attempt, tempfile.TemporaryDirectory(dir=target.parent) as folder:  # gdown leaves its partial files
+            file = Path(folder, target.name)
             gdown.download(
                 url,
-                str(target),
+                str(file),
                 quiet=not sys.stderr.isatty(),
                 timeout=(min(_CONNECT_SECONDS, retry.timeout), retry.timeout),
-                retries=retry.attempts - 1 - attempt,
+                retries=retry.attempts - attempt.retry_state.attempt_number,
                 user_agent=None if is_drive else "supcore",
                 use_cookies=False,
             )
-            return
-        except requests.HTTPError as error:
-            if is_last or error.response is None or error.response.status_code < 429:
-                raise
-        except FileURLRetrievalError as error:
-            # gdown raises this error for every Google Drive error page, without reporting the HTTP status.
-            if is_last:
-                raise SupError(_drive_reason(error)) from error
-        except TransferError as error:
-            if is_last or error.__cause__:  # an error with a cause follows gdown's last retry
-                raise
-        for partial_file in target.parent.iterdir():
-            partial_file.unlink()
-        time.sleep(retry.backoff * 2**attempt)
+            file.replace(target)
+
+
+def _is_temporary(error: BaseException) -> bool:
+    """Return whether gdown gave up early: the server is busy, Google Drive sent an error page, or resuming failed."""
+    import requests
+    from gdown import exceptions
+
+    if isinstance(error, requests.HTTPError):
+        return error.response is not None and error.response.status_code >= HTTPStatus.TOO_MANY_REQUESTS
+    if isinstance(error, exceptions.FileURLRetrievalError):  # does not report the HTTP status
+        return True
+    return isinstance(error, exceptions.DownloadError) and not error.__cause__  # a cause follows gdown's last retry
 
 
 def _from_index(source: PypiSource, target: Path) -> None:
