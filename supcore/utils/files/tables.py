@@ -7,14 +7,13 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from functools import cached_property
 from io import StringIO
+from json import detect_encoding
 from pathlib import Path
 
 from supcore.errors import SupError, file_errors, sanitized
 from supcore.utils.files import require_regular
 
 LARGEST = 256 * 2**20  # bytes; enough for a table of a million pairs
-# The magic bytes of common binary formats, and their descriptions for error messages.
-_BINARY = {b"PK\x03\x04": "a spreadsheet or an archive", b"\xd0\xcf\x11\xe0": "a spreadsheet", b"%PDF": "a PDF"}
 _SEPARATORS = {",": "commas", ";": "semicolons", "\t": "tabs", " ": "spaces"}
 _LATEST_HEADING = 10  # the number of non-empty lines that are searched for the header
 _FILE_SUFFIX = re.compile(r"\.[a-z]\w*$")
@@ -46,16 +45,11 @@ def read_text(path: str | Path) -> str:
             )
         content = Path(path).read_bytes()
 
-    for beginning, kind in _BINARY.items():
-        if content.startswith(beginning):
-            raise SupError(f"{path}: is {kind}; save it as text, or as CSV if it is a table")
-
-    is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))
     with suppress(UnicodeDecodeError):
-        text = content.decode("utf-16" if is_utf16 else "utf-8-sig")
+        text = content.decode(detect_encoding(content))
         if "\0" not in text:
             return text
-    raise SupError(f"{path}: is not in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'")
+    raise SupError(f"{path}: is not a text file in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'")
 
 
 def read_lines(path: str | Path) -> dict[int, str]:

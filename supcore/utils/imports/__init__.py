@@ -70,7 +70,10 @@ def _late_imports(file: Path) -> dict[str, str]:
 
 
 class LazyModule:
-    """A proxy that imports a module only when one of its attributes is accessed."""
+    """A proxy that imports a module only when one of its attributes is accessed.
+
+    Unlike ``lazy_loader.load``, it stays out of ``sys.modules``, where importing PyTorch would load the module.
+    """
 
     def __init__(self, name: str) -> None:
         self._name = name

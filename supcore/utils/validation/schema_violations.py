@@ -1,6 +1,6 @@
-"""Validate the content of a YAML file against a JSON schema, and explain violations in plain words.
+"""Validate the content of a YAML file against a JSON schema, and explain violations.
 
-The messages of the package jsonschema quote the schema, which users are not familiar with.
+The messages are those of the package jsonschema, except where these quote the schema or hide the cause.
 """
 
 import re
@@ -13,8 +13,6 @@ from jsonschema.exceptions import best_match  # type: ignore[import-untyped]
 
 from supcore.errors import known_names, sanitized, without_password
 
-_TYPES = {"array": "a list", "object": "keys with values", "integer": "a whole number", "number": "a number"}
-_TYPES |= {"boolean": "true or false", "string": "text", "null": "null"}
 _NO_TEXT = (int, float, date)  # types that YAML may parse unquoted text as; int includes booleans such as yes
 _SHOWN = 150  # a long message is shortened to this many characters from each end
 
@@ -58,11 +56,8 @@ def _explanation(error: ValidationError, definitions: dict[str, Any]) -> str:
     rule = error.validator_value
     if keyword == "registry":
         return error.message
-    if keyword == "type":
-        return _wrong_type(error)
-    if keyword == "required":
-        missing = next(name for name in rule if name not in error.instance)
-        return f"lacks {missing}; add it"
+    if keyword == "type" and (misreading := _misreading(error)):
+        return misreading
     if keyword == "oneOf" and all("required" in choice for choice in rule):
         return f"give exactly one of {', '.join(choice['required'][0] for choice in rule)}"
     if keyword == "not" and "required" in rule:
@@ -86,8 +81,8 @@ def _explanation(error: ValidationError, definitions: dict[str, Any]) -> str:
     return f"{message}; correct this key"
 
 
-def _wrong_type(error: ValidationError) -> str:
-    """Explain a type violation, which is often caused by how YAML parses numbers and dates."""
+def _misreading(error: ValidationError) -> str | None:
+    """Explain a type violation that is caused by how YAML parses numbers, dates and blanks; None for any other."""
     value = error.instance
     types = error.validator_value if isinstance(error.validator_value, list) else [error.validator_value]
     if re.fullmatch(r"[-+]?\d+e[-+]?\d+", str(value)):
@@ -101,4 +96,4 @@ def _wrong_type(error: ValidationError) -> str:
         return f"YAML reads it as {found}; put the text in quotes, such as {examples}"
     if value is None:
         return "is empty; give it a value, or remove the key"
-    return f"must be {' or '.join(_TYPES[kind] for kind in types)}, got {sanitized(repr(value))}"
+    return None

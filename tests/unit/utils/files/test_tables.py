@@ -57,9 +57,9 @@ def test_rows_are_named_by_their_line(table):
         ("", "no column left, right in the first line, which has: nothing"),
         ("left,right,LEFT\na,b,c", "two columns are called left"),
         ("left,right\na,b,c", "line 2 has more cells than there are columns; put text with commas in quotes"),
-        (b"PK\x03\x04...", "is a spreadsheet or an archive; save it as text, or as CSV if it is a table"),
-        (b"left\0right", "is not in UTF-8"),
-        (TABLE.encode("cp1252"), "is not in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'"),
+        (b"PK\x03\x04\x14\0\0\0", "is not a text file in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'"),
+        (b"left\0right", "is not a text file in UTF-8"),
+        (TABLE.encode("cp1252"), "is not a text file in UTF-8; save it again, in a spreadsheet as 'CSV UTF-8'"),
         (f"left,right\n{'a' * 200_000}", "line 2 cannot be read .field larger than field limit"),
     ],
 )

@@ -64,7 +64,7 @@ def test_numbers_inside_a_mapping_on_the_command_line_are_numbers():
 def test_other_text_in_place_of_a_number_is_refused(typed, value):
     config = copy.deepcopy(CONFIG)
     config["sups"]["epsilons"] = [value]
-    with pytest.raises(SupError, match=re.escape(f"config key sups.epsilons[0]: must be a number, got {value!r}")):
+    with pytest.raises(SupError, match=re.escape(f"config key sups.epsilons[0]: {value!r} is not of type 'number'")):
         complete_config(config, SCHEMA, typed=typed)
 
 
