@@ -1,7 +1,7 @@
 """Rank the networks by their robustness, as JSON and as a page."""
 
 from supcore.evaluation.display_names import print_run
-from supcore.reporting.html.rendering import leaderboard_page
+from supcore.reporting.html.rendering import to_html
 from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.leaderboards.network_facts import network_facts
 from supcore.reporting.leaderboards.ranking import leaderboard
@@ -30,7 +30,5 @@ with job(snakemake) as running:
     rows = merged_leaderboard(files.rows) if files.rows else rows_of_transfer_table(files.transfer, params)
     rows = without_private_paths(rows)
     write_json(snakemake.output.json, rows)
-    write_text(
-        snakemake.output.page, leaderboard_page(rows, {"Mode": params.mode, **code_version()}, caveat=params.caveat)
-    )
+    write_text(snakemake.output.page, to_html(rows, {"Mode": params.mode, **code_version()}, caveat=params.caveat))
     running.log.info("%d rows", len(rows))

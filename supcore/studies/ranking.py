@@ -110,14 +110,12 @@ class Ranking(DerivedStudy):
 
     def _matrices(self, table: pd.DataFrame, metric: str) -> Iterator[tuple[str, reporting.Matrix]]:
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
-        from supcore.reporting.leaderboards.printing import annotated_ranking_matrices
+        from supcore.reporting.leaderboards.printing import ranking_matrices
 
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
         ranked = self._ranked(table, metric)
-        matrices = annotated_ranking_matrices(
-            ranked, metric, failed, self._objective(table), self._transfer._second_datasets()
-        )
+        matrices = ranking_matrices(ranked, metric, failed, self._objective(table), self._transfer._second_datasets())
         for (dataset, epsilon), matrix in matrices.items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))

@@ -548,13 +548,8 @@ class PlannedJob:
         self.outputs = [str(path) for path in job.output]
 
     @property
-    def is_forced(self) -> bool:
-        """Whether the job is forced by ``--force``, ``--forcerun`` or ``--forceall``, or was interrupted."""
-        return bool(self._dag.reason(self._job).forced)
-
-    @property
     def is_asked_for(self) -> bool:
-        """Whether the user explicitly forced the job. :attr:`is_forced` also covers stale and interrupted jobs."""
+        """Whether the user explicitly forced the job. Snakemake also marks stale and interrupted jobs as forced."""
         settings = self._dag.workflow.dag_settings
         files = {*settings.forcerun, *(settings.targets if settings.forcetargets else ())}
         is_named = not set(map(os.path.abspath, files)).isdisjoint(map(os.path.abspath, self.outputs))

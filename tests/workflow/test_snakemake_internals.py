@@ -61,7 +61,7 @@ onstart:
     note(cores=CALL.local_limit("_cores"), keeps_going=CALL.keeps_going)
     note(inputs={job.rule_name: job.inputs for job in CALL.jobs()})
     note(gpus=CALL.local_limit("gpu"), jobs={
-        job.rule_name: [job.wildcards, job.outputs, job.is_forced, [later.rule_name for later in job.dependents()]]
+        job.rule_name: [job.wildcards, job.outputs, job.is_asked_for, [later.rule_name for later in job.dependents()]]
         for job in CALL.jobs()
     })
 """

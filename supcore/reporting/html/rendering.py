@@ -94,21 +94,17 @@ def names_width(heatmap: str | Path) -> int:
     return int(is_colored.argmax())
 
 
-def to_html(rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alone: bool = False) -> str:
+def to_html(
+    rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alone: bool = False, caveat: str = ""
+) -> str:
     """Render the leaderboard as a single HTML file.
 
     Args:
         rows: rows of the leaderboard.
         about: facts about the run, such as mode and commit.
         stands_alone: whether the page is saved outside a run's results folder, and therefore links to no other page.
+        caveat: a warning about the weights, shown at the top of the page.
     """
-    return leaderboard_page(rows, about, stands_alone=stands_alone)
-
-
-def leaderboard_page(
-    rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alone: bool = False, caveat: str = ""
-) -> str:
-    """Like :func:`to_html`, with a warning about the weights, ``caveat``, at the top of the page."""
     return render(
         "leaderboard.html.j2",
         boards=printed(rows),

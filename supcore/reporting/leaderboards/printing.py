@@ -98,7 +98,11 @@ def printed(rows: Sequence[BenchmarkResult]) -> dict[str, pd.DataFrame]:
 
 
 def ranking_matrices(
-    rows: Sequence[BenchmarkResult], metric: str = "d1", failed: Collection[tuple[str, float, str]] = ()
+    rows: Sequence[BenchmarkResult],
+    metric: str = "d1",
+    failed: Collection[tuple[str, float, str]] = (),
+    objective: str = "D1",
+    second_datasets: Collection[str] = (),
 ) -> dict[tuple[str, float], Matrix]:
     """Format a ranking as compact tables for a paper, with one row per network.
 
@@ -106,24 +110,11 @@ def ranking_matrices(
         rows: the result of :func:`~supcore.reporting.leaderboards.ranking.leaderboard`.
         metric: the metric of the errors in ``rows``.
         failed: the dataset, epsilon and network of each white-box attack that another perturbation clearly beats.
+        objective: what the SUPs maximize, in words, or empty if it is unknown.
+        second_datasets: the datasets on which a weak SUP is a poor transfer from another dataset, not a failed attack.
 
     Returns:
         One table for each dataset and epsilon, in the order of the rows.
-    """
-    return annotated_ranking_matrices(rows, metric, failed, objective="D1", second_datasets=())
-
-
-def annotated_ranking_matrices(
-    rows: Sequence[BenchmarkResult],
-    metric: str,
-    failed: Collection[tuple[str, float, str]],
-    objective: str,
-    second_datasets: Collection[str],
-) -> dict[tuple[str, float], Matrix]:
-    """Like :func:`ranking_matrices`, with two further facts for the notes.
-
-    ``objective`` is what the SUPs maximize, in words, or empty if it is unknown. ``second_datasets`` lists the datasets
-    on which a weak SUP is a poor transfer from another dataset, rather than a failed attack.
     """
     rows_by_place: dict[tuple[str, float], list[BenchmarkResult]] = {}
     for row in rows:

@@ -45,13 +45,7 @@ def scene_name(files: Sequence[str | Path], image: int) -> str:
 # ---- pictures --------------------------------------------------------------------------------------------------------
 @styled
 def sup_preview(
-    left_tile: ArrayLike,
-    right_tile: ArrayLike,
-    epsilon: float,
-    *,
-    left_image: ArrayLike | None = None,
-    right_image: ArrayLike | None = None,
-    image_size: tuple[int, int] = (256, 640),
+    left_tile: ArrayLike, right_tile: ArrayLike, epsilon: float, *, image_size: tuple[int, int] = (256, 640)
 ) -> Figure:
     """Draw a SUP: its two tiles centered on gray, the tiled images, and the amplitude spectra of the tiles.
 
@@ -59,16 +53,10 @@ def sup_preview(
         left_tile: 3×h×w perturbation of the left image, values in [-epsilon, epsilon].
         right_tile: 3×h×w perturbation of the right image.
         epsilon: bound of the perturbation; gray levels span [-epsilon, epsilon].
-        left_image: 3×H×W image in [0, 1] to perturb; without it, the tiles are repeated on gray.
-        right_image: like ``left_image``, for the right view.
-        image_size: height and width of the tiled image, if no image is given.
+        image_size: height and width of the tiled image.
     """
     tiles = {"left": left_tile, "right": right_tile}
-    images = {"left": left_image, "right": right_image}
     height, width = image_size
-    for image in images.values():
-        if image is not None:
-            height, width = np.shape(image)[-2:]
 
     title = f"ε = {epsilon_text(epsilon)}: gray levels span ±ε; spectra span ±0.5 cycles per pixel"
     figure, grid = _mosaic(2, (1.0, width / height, 1.0), title)
@@ -84,11 +72,7 @@ def sup_preview(
 
         repeats = (1, math.ceil(height / tile_height), math.ceil(width / tile_width))
         tiled = np.tile(tile, repeats)[:, :height, :width]
-        image = images[side]
-        if image is None:
-            _show(image_axes, _on_gray(tiled, epsilon), f"{side}, tiled")
-        else:
-            _show(image_axes, np.asarray(image, dtype=float) + tiled, f"{side} image, perturbed")
+        _show(image_axes, _on_gray(tiled, epsilon), f"{side}, tiled")
 
         spectra.append((spectrum_axes, f"{side} spectrum", _spectrum(tile)))
     _show_maps(spectra, "viridis", (_SPECTRUM_FLOOR, 0), "dB")
@@ -146,12 +130,11 @@ def qualitative_panel(
     attacked_disparity: ArrayLike,
     ground_truth: ArrayLike,
     title: str = "",
-    *,
-    limit: float | None = None,
 ) -> Figure:
     """Draw the left view of a pair, its perturbation, the clean and attacked disparities, and their errors.
 
-    Without ground truth, the disparity change is shown instead of the ground truth and the error maps.
+    Without ground truth, the disparity change is shown instead of the ground truth and the error maps. The disparity
+    color scale ends at the largest ground-truth disparity, or else at the largest clean disparity.
 
     Args:
         photograph: 3×H×W clean left image in [0, 1].
@@ -161,8 +144,6 @@ def qualitative_panel(
         attacked_disparity: H×W disparity of the perturbed pair in px.
         ground_truth: H×W disparity in px; 0 or NaN where unknown, shown gray.
         title: the title above the panel.
-        limit: upper end of the disparity color scale in px. The default is the largest ground-truth disparity, or the
-            largest clean disparity if there is no ground truth.
     """
     clean = np.squeeze(np.asarray(clean_disparity, dtype=float))
     attacked = np.squeeze(np.asarray(attacked_disparity, dtype=float))
@@ -183,8 +164,7 @@ def qualitative_panel(
             (grid[2, 0], "error, clean", np.abs(clean - truth)),
             (grid[2, 1], "error, attacked", np.abs(attacked - truth)),
         ]
-    if limit is None:
-        limit = float(np.nanmax(truth if has_truth else clean))
+    limit = float(np.nanmax(truth if has_truth else clean))
     _show_maps(disparities, "viridis", (0, limit), "px")
 
     # 3 px is D1's threshold: a scale that ends below it would make small errors look large.

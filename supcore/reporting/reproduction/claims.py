@@ -188,15 +188,15 @@ CLAIMS = [
 
 
 # ---- the table -------------------------------------------------------------------------------------------------------
-def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = True) -> pd.DataFrame:
+def claims_table(paper: pd.DataFrame, ours: pd.DataFrame) -> pd.DataFrame:
     """Evaluate the claims, and return one row per claim in the order of :data:`CLAIMS`.
 
     The published value is taken at the run's epsilon, against the same reference, and under the same kind of attack.
+    If the run uses only the paper's networks, only the comparisons that both the paper and the run made are used.
 
     Args:
         paper: errors from :func:`paper_errors`.
         ours: errors from :func:`errors_by_design`.
-        in_common: if the run uses only the paper's networks, use only comparisons that both the paper and the run made.
 
     Returns:
         A table with :data:`CLAIM_COLUMNS`, :data:`FURTHER_COLUMNS` and :data:`DETAIL_COLUMNS`. The verdict is ``seen``
@@ -213,7 +213,7 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
         papers = _all_pairs(claim, paper)
         pairs = _best_evidence(claim, measured[claim], papers)
         papers = _like_ours(claim, papers, pairs)
-        if in_common and len(pairs) and set(pairs["target"]) <= set(paper["target"]):
+        if len(pairs) and set(pairs["target"]) <= set(paper["target"]):
             papers, pairs = _in_common(papers, pairs)
         compared[claim] = pairs
         rows[claim] = _claim_row(claim, papers, pairs)

@@ -22,9 +22,9 @@ def usable(records: pd.DataFrame) -> pd.DataFrame:
     return by_best_reference(valid.assign(n_images=1)).drop(columns="n_images")
 
 
-def as_matrix(records: pd.DataFrame, column: str = "d1", rows: str = "seed") -> np.ndarray:
-    """Pivot ``column`` into a matrix with one row per value of ``rows`` and one column per image, both sorted."""
-    return records.groupby([rows, "image"], dropna=False)[column].mean().unstack().to_numpy(np.float64)
+def as_matrix(records: pd.DataFrame) -> np.ndarray:
+    """Pivot D1 into a matrix with one row per seed and one column per image, both sorted."""
+    return records.groupby(["seed", "image"], dropna=False)["d1"].mean().unstack().to_numpy(np.float64)
 
 
 def image_errors(

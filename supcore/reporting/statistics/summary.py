@@ -42,14 +42,7 @@ def key_columns(labels: Sequence[str] = ()) -> list[str]:
 TRANSFER_COLUMNS = [*key_columns(), "n_images", *statistics(), "published_d1", "published_epe"]
 
 
-def summarize(
-    records: pd.DataFrame,
-    labels: Sequence[str] = (),
-    metrics: Sequence[str] = METRICS,
-    *,
-    seed: int = 0,
-    bootstrap_resamples: int = 0,
-) -> pd.DataFrame:
+def summarize(records: pd.DataFrame, labels: Sequence[str] = (), metrics: Sequence[str] = METRICS) -> pd.DataFrame:
     """Summarize per-image errors in one row per condition and reference.
 
     All images have the same weight. Images without valid pixels are excluded, and ``n_images`` counts the remaining
@@ -60,8 +53,6 @@ def summarize(
         records: the errors of every image, from :func:`~supcore.reporting.tabular.stored_tables.read_records`.
         labels: additional key columns of the study.
         metrics: the columns to summarize. Optional metrics are added if ``records`` contains them.
-        seed: ignored, because the computation is deterministic.
-        bootstrap_resamples: ignored, because no bootstrap is used.
 
     Returns:
         Sorted table of the key columns, ``n_images`` and the :func:`statistics`.
@@ -69,7 +60,6 @@ def summarize(
     Raises:
         SupError: an image occurs twice in a group.
     """
-    del seed, bootstrap_resamples
     key = key_columns(labels)
     metrics = [*metrics, *asked_metrics(records)]
     repeated = records[records.duplicated([*key, "image"])]

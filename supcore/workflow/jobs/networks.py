@@ -13,17 +13,14 @@ from supcore.networks.spec.resolution import planned_spec
 from supcore.networks.spec.weights import Weights, WeightsKind
 
 
-def new_network(
-    description: dict[str, Any], device: str | torch.device, *, awaits_weights: bool = False
-) -> StereoNetwork:
+def new_network(description: dict[str, Any], device: str | torch.device) -> StereoNetwork:
     """Build a network with its initial weights.
 
     Args:
         description: the param ``network`` of a rule: ``architecture``, ``options`` and ``precision``.
         device: the device on which to build the network.
-        awaits_weights: whether ``load_weights`` follows. If so, user code receives the weights before ``eval()``.
     """
-    return loader.build(planned_spec(description, Weights(WeightsKind.INITIAL)), device, awaits_weights=awaits_weights)
+    return loader.build(planned_spec(description, Weights(WeightsKind.INITIAL)), device)
 
 
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:

@@ -35,7 +35,6 @@ ARCHIVES = {
     "download_class_maps": ("the class maps of KITTI 2015", "kitti_segmentation.zip"),
     "export_oak_d": ("the pairs of an OAK-D camera", "stereodemo-0.7.tar.gz"),
 }
-DOWNLOADING_RULES = ("download_weights", "download_pretrained", "download_sup", *ARCHIVES)
 _MOST_NAMED = 4  # the maximum number of dependent results that a message lists per file
 
 
@@ -81,7 +80,7 @@ class MissingFilesError(SupError):
 
 
 def needed_checkpoint(plan: Plan, rule: str, wildcards: Mapping[str, str]) -> Checkpoint:
-    """Return the registry entry of the file that a job of one of the :data:`DOWNLOADING_RULES` downloads."""
+    """Return the registry entry of the file that a job of a download rule, or of :data:`ARCHIVES`, fetches."""
     if rule in ("download_weights", "download_pretrained"):
         return plan.released_weights(wildcards["network"], wildcards["weights"])
     if rule == "download_sup":

@@ -243,15 +243,6 @@ class Plan:
 
     # ---- weights of networks ---------------------------------------------------------------------------------------
 
-    def weight_names(self, *kinds: str) -> list[str]:
-        """Return the names of all weights of the given :data:`~supcore.workflow.planning.recipes.WEIGHT_KINDS`."""
-        names = set()
-        for network in self.config["networks"].values():
-            for name, entry in network["weights"].items():
-                if any(kind in entry for kind in kinds):
-                    names.add(name)
-        return sorted(names)
-
     def weights(self, network: str, names: Sequence[str], key: str) -> str:
         """Select a network's weights: return the first of ``names`` that the network defines.
 

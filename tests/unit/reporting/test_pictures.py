@@ -72,14 +72,6 @@ def test_pictures_are_drawn_whole():
     assert all(inside(figure) for figure in pictures())
 
 
-def test_an_image_is_shown_with_the_tile_on_it():
-    figure = sup_preview(*TILE, 0.02, left_image=IMAGES[0], right_image=IMAGES[1])
-    shown = {axes.get_title(): axes.images[0].get_array() for axes in figure.axes if axes.get_title()}
-    tiled = np.tile(TILE[1], (1, 4, 6))[:, :32, :80]
-    expected = np.clip(IMAGES[1] + tiled, 0, 1)
-    np.testing.assert_allclose(shown["right image, perturbed"], np.moveaxis(expected, 0, -1))
-
-
 def test_a_preview_shows_the_tiles_centered_on_gray_and_laid_out():
     figure = sup_preview(*TILE, 0.02, image_size=(20, 40))
     shown = {axes.get_title(): axes.images[0].get_array() for axes in figure.axes if axes.get_title()}

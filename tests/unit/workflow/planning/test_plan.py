@@ -25,8 +25,6 @@ def test_training_that_no_weights_use_may_be_absent():
 
 def test_names_by_kind_and_missing_files():
     plan = checked_plan(CONFIG)
-    assert plan.weight_names("bundled") == ["demo"]
-    assert plan.weight_names("train") == ["trained"]
     assert plan.datasets("synthetic") == ["street", "things"]
     assert missing_files(plan) == {
         "datasets.kitti.root": "/nowhere/kitti2015",
