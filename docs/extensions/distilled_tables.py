@@ -11,7 +11,7 @@ import torch
 
 from docs.extensions.stored_runs import STORED
 from supcore.attack.stripe.plain_stripes import draw_pattern
-from supcore.evaluation.columns import NO_CORRUPTION
+from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
 from supcore.evaluation.display_names import display_name, ordered
 from supcore.utils.files.tensors import read_tensors
 
@@ -69,7 +69,7 @@ def features(folder: str) -> str:
 
 def geometry(folder: str) -> str:
     """The percentages of pixels that come nearer / move away."""
-    rows = _errors(folder, "geometry").query("disparity_from == 0 and disparity_to > 1e9 and source != @CLEAN")
+    rows = _errors(folder, "geometry").query(f"disparity_from == 0 and disparity_to > 1e9 and source != {CLEAN!r}")
     return _by_condition(rows, rows["nearer_mean"].map("{:.0f}".format) + rows["farther_mean"].map(" / {:.0f}".format))
 
 
