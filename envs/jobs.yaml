@@ -13,7 +13,6 @@ dependencies:
       - scipy>=1.11
       - pandas>=2.2
       - safetensors>=0.4.4
-      - pytorch-optimizer>=4.1.2
       - tqdm>=4.66
       - click>=8.1
       - filelock>=3.30

@@ -22,9 +22,9 @@ from supcore.networks.spec.origin_and_options import origin_of, record_origin
 from supcore.training.distillation import Distillation
 from supcore.training.distributed import Shard, freeze_batch_norm, run_processes, training_statistics
 from supcore.training.finetuning import Finetuning, mixed_weights
-from supcore.training.optimizers import new_optimizer
 from supcore.training.options import TrainingOptions
 from supcore.training.removed_methods import protect_checkpoint
+from supcore.training.soap import Soap
 from supcore.training.supervised import Supervised
 from supcore.training.trainable import check_precision
 from supcore.utils.cache.hashing import digest_of
@@ -64,7 +64,7 @@ def train_stereo(
     Raises:
         SupError: the network has no trainable weights, a built-in network has no ground truth within its range, the
             last batch of an epoch is too small for the processes, the checkpoint belongs to a removed method, the
-            weights are float16, most gradients are not finite, or the training diverges.
+            weights are float16, SOAP has only one step, most gradients are not finite, or the training diverges.
     """
     if not hasattr(training, "identity"):
         raise SupError(
@@ -84,6 +84,8 @@ def train_stereo(
         report_failed_checks(
             FailedCheck(lack, is_strong=is_of_library(network))
         )  # a user's loss may not need ground truth
+    if options.optimizer == "soap" and options.length(len(training)) == 1:
+        raise SupError("the optimizer soap changes no weight in its first step; raise steps, or use the optimizer adam")
     last_batch = len(training) % options.batch or options.batch  # size of an epoch's last batch
     if options.epochs is not None and last_batch < options.processes:
         raise SupError(
@@ -209,7 +211,8 @@ class _Run:
         self.steps = options.length(pairs)
         self.unit = options.unit(pairs)
         self.parameters = list(network.parameters())
-        self.optimizer = new_optimizer(self._groups_by_rate(), options)
+        optimizer = Soap if options.optimizer == "soap" else torch.optim.Adam
+        self.optimizer = optimizer(self._groups_by_rate(), lr=options.schedule.learning_rate)
         self.schedule = options.schedule.scheduler(self.optimizer, self.steps, self.unit)
         self.history: list[Row] = []
         self.best: tuple[float, Weights] | None = None

@@ -1,9 +1,6 @@
 """A training with SOAP differs from one with Adam, and resumes as that does."""
 
 import copy
-import os
-import subprocess
-import sys
 
 import pytest
 import torch
@@ -11,6 +8,7 @@ import torch
 from supcore.data import AugmentationOptions
 from supcore.errors import SupError
 from supcore.training import AlternatingFinetuning, train_stereo
+from supcore.training.soap import Soap
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.toy_network import build_toy
 
@@ -28,15 +26,22 @@ def test_soap_resumes_with_equal_bytes_after_new_eigenvectors(toy_network, pairs
     assert not torch.equal(train("whole", "adam"), whole)  # neither its steps nor its checkpoint
 
 
-@pytest.mark.slow
-def test_soap_does_not_need_an_installed_transformers_to_work(tmp_path):
-    (tmp_path / "transformers.py").write_text("raise ImportError('needs another huggingface-hub')")
-    program = "from supcore.training.optimizers import _soap_class; print(_soap_class().__name__); import transformers"
-    path = os.pathsep.join([str(tmp_path), *sys.path])
-    command = [sys.executable, "-c", program]
-    done = subprocess.run(command, env=os.environ | {"PYTHONPATH": path}, capture_output=True, text=True, check=False)
-    assert done.stdout == "SOAP\n", done.stderr
-    assert "needs another huggingface-hub" in done.stderr
+def test_a_single_step_of_soap_is_refused(toy_network, pairs, passes, tmp_path):
+    with pytest.raises(SupError, match="soap changes no weight in its first step; raise steps"):
+        train_stereo(toy_network, pairs, passes(epochs=None, steps=1, optimizer="soap"), checkpoint=tmp_path / "work")
+
+
+def test_soap_computes_the_weights_of_the_reference_implementation():
+    """The expected values are those of pytorch-optimizer 4.1.2, with which the stored weights were trained."""
+    generator = torch.Generator().manual_seed(0)
+    weights = [torch.zeros(shape, dtype=torch.float64) for shape in [(5,), (130, 3), (6, 25, 2, 3)]]
+    optimizer = Soap([{"params": weights}], lr=0.01)
+    for _ in range(13):
+        for weight in weights:
+            weight.grad = torch.randn(weight.shape, generator=generator, dtype=torch.float64)
+        optimizer.step()
+    expected = [-0.0544835, -0.0605341, 0.0686898]
+    assert [float(weight.flatten()[:50].sum()) for weight in weights] == pytest.approx(expected, rel=1e-4)
 
 
 def test_a_checkpoint_is_not_resumed_with_other_frozen_weights_or_another_extension(pairs, passes, tmp_path):
