@@ -509,7 +509,8 @@ properties:
       properties:
         validation:
           description: >-
-            `{dataset, split}` on which the errors of the training history are measured.
+            `{dataset, split}` on which the errors of the training history are measured. With `alternating`, the final
+            weights must pass the clean-error check of `supcore defend` on these pairs, unless they are a `fallback`.
           $ref: "#/$defs/split_reference"
         start:
           description: Weights to fine-tune.
@@ -577,8 +578,8 @@ properties:
               minimum: 0
             original_share:
               description: >-
-                Fraction of the original weights in the saved blend, in [0, 1). Higher values preserve more clean
-                accuracy. The default is 0.
+                Least fraction of the original weights in the saved blend, in [0, 1); the check may raise it. Higher
+                values preserve more clean accuracy. The default is 0.
               type: number
               minimum: 0
               exclusiveMaximum: 1

@@ -1,11 +1,14 @@
 """Measure the benefit and the side effects of a defense on held-out pairs, with attacks that it was not trained on."""
 
+import itertools
 import math
+import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from copy import deepcopy
 from dataclasses import replace
+from pathlib import Path
 from statistics import fmean
 from typing import Any
 
@@ -25,7 +28,7 @@ from supcore.errors import NoGradientError, NotFiniteError, SupError
 from supcore.evaluation.conditions import Batch, Condition, Views
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, following, following_tilt
-from supcore.networks import StereoNetwork
+from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.guard.network import trained_part, unguarded
 from supcore.networks.output_checks import network_name
@@ -64,6 +67,10 @@ MOST_TIMES_BEFORE = 1.5
 MOST_POINTS_MORE = 1.0
 MOST_CHANGED = 10.0  # without ground truth: the largest acceptable D1 (%) against the original clean predictions
 LEAST_GAIN = 0.1  # minimum relative reduction of the attacked error
+
+
+class RejectedError(SupError):
+    """No blend of the fine-tuned and the original weights has passed the check of the clean error."""
 
 
 class DefenseCheck:
@@ -108,9 +115,10 @@ class DefenseCheck:
         if not self._has_truth:
             self._pairs = [labeled(unguarded(network), pair) for pair in self._pairs]
         if not any(pair.disparity.any() for pair in self._pairs):
+            more = advice(python="raise held_out", command="raise --held-out", configuration="add validation pairs")
             raise SupError(
-                f"{network_name(network)}: its predictions for the two views of the last pairs agree on no pixel, so "
-                f"the result cannot be checked; check the order of the views, or raise {option_text('held_out')}"
+                f"{network_name(network)}: its predictions for the two views of the checked pairs agree on no pixel, "
+                f"so the result cannot be checked; check the order of the views, or {more}"
             )
         self._predicted = [_with_prediction(network, pair) for pair in self._pairs]
         self.limit = MOST_CHANGED
@@ -134,18 +142,24 @@ class DefenseCheck:
             if not pair.disparity.any():
                 self._validation[index] = labeled(unguarded(network), pair)
 
-    def choose_blend(self, least_share: float) -> float | None:
+    def choose_blend(
+        self, least_share: float, header: dict[str, Any], rejected: str | Path | None, present_share: float = 0.0
+    ) -> float:
         """Blend the network's fine-tuned weights with the original weights until their clean error passes the check.
 
         Robustness falls with the fraction of the original weights, so the first blend that passes is the most robust.
 
         Args:
             least_share: the first fraction of the original weights to try, in [0, 1).
+            header: the header for the weights file, which receives the outcome.
+            rejected: the file for the fine-tuned weights if no blend passes; None for a temporary file.
+            present_share: the fraction of the original weights that the network's weights already have.
 
         Returns:
-            The fraction in the network's new weights. None if no blend passes; the network is then unchanged.
+            The fraction in the network's new weights.
 
         Raises:
+            RejectedError: no blend passes. The network is unchanged.
             SupError: the training has changed no weight.
         """
         weights = self._trained.named_parameters()
@@ -157,13 +171,24 @@ class DefenseCheck:
         tuned = deepcopy(self._trained.state_dict())
         fallbacks = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
         for share in [least_share, *(share for share in fallbacks if share > least_share)]:
-            self._trained.load_state_dict(mixed_weights(tuned, self._original, share) if share else tuned)
+            if share != present_share:
+                self._trained.load_state_dict(mixed_weights(tuned, self._original, share, present_share=present_share))
             error = self._clean_error()
             if error <= self.limit:
+                header["original_share"] = share
                 return share
             self.failed[share] = error
+            header["failed_share"] = share
+
         self._trained.load_state_dict(tuned)
-        return None
+        file = _unused_name(rejected)
+        save_weights(self._trained, file, header)
+        remedy = "keep the present fallback" if self.is_guarded else _guard_advice()
+        raise RejectedError(
+            f"fine-tuning raised the clean D1 to {self.failed[least_share]:.1f} %, and no blend with the original "
+            f"weights stays within the limit of {self.limit:.1f} %; the rejected weights are in {file}; lower "
+            f"{option_text('learning_rate')}, or {remedy}"
+        )
 
     def _clean_error(self) -> float:
         """Return the clean D1 of the current weights in percent; 100 if they are too damaged to be evaluated."""
@@ -338,12 +363,21 @@ class DefenseCheck:
         least_gain = 0 if self.is_guarded else LEAST_GAIN  # a guard is robust before the training
         if after.attacked > (1 - least_gain) * before.attacked:
             needs_guard = self.failed and not (self._efforts.is_trial or self.is_guarded)
-            remedy = guard_advice() if needs_guard else f"raise {option_text('steps')}"
+            remedy = _guard_advice() if needs_guard else f"raise {option_text('steps')}"
             warnings.append(f"the network is hardly more robust; {remedy}")
         return warnings
 
 
-def guard_advice() -> str:
+def _unused_name(rejected: str | Path | None) -> Path:
+    """Return a path for rejected weights that replaces no file."""
+    if rejected is None:
+        return Path(tempfile.mkdtemp(prefix="supcore-"), "rejected.safetensors")
+    first = Path(rejected)
+    numbered = (first.with_stem(f"{first.stem}{number}") for number in itertools.count(2))
+    return next(file for file in itertools.chain([first], numbered) if not file.exists())
+
+
+def _guard_advice() -> str:
     """Return the remedy for a network that fine-tuning cannot make robust without harming it."""
     guard = advice(python="supcore.guard(network)", command="--guard", configuration="a guard")
     return f"use {guard}, which leaves the network's weights unchanged"

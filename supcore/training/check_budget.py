@@ -1,4 +1,4 @@
-"""Choose the lengths of the attacks in the closing check.
+"""Choose the lengths of the attacks in the closing check, and estimate its work.
 
 The short attacks take at most a fifth of the time of a default training. The strongest of them is then continued.
 Work is counted in predicted pixels instead of seconds, so that the result does not depend on the load of the computer.
@@ -22,6 +22,7 @@ SHORT_TRAINING = 150  # a training with fewer steps is a trial, and its check is
 LEAST_RESULT_EFFORT = 0.5  # the lowest effort for the new weights, except after a trial
 LEAST_EFFORT = 0.1  # the same for the other weights; the check of a trial omits some attacks below this effort
 FURTHER_STEPS_PER_STEP = 5  # limits the continuation of the attack, relative to the steps of the training
+USUAL_FURTHER_STEPS = 5000  # for the time estimate; more pairs take longer to converge
 OTHER_WEIGHTS = 3  # the original weights and two blends
 # The costs of a training step and of an attack step, in predictions of the same pixels. On a CPU, the predictions of
 # built-in networks gain most from the compiled kernels, which makes their training steps expensive in comparison.
@@ -37,12 +38,14 @@ class Efforts(NamedTuple):
         others: for the original weights, and for each blend.
         is_shortened: whether the attack on the new weights is too short to be trusted.
         further_steps: the limit on the steps that continue the attack on the new weights; 0 after a trial.
+        pauses: the expected work of the whole check, as a multiple of the work of one pause of the training.
     """
 
     result: float
     others: float
     is_shortened: bool
     further_steps: int
+    pauses: float
 
     @property
     def is_trial(self) -> bool:
@@ -75,4 +78,9 @@ def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, ste
     trial = min(1.0, steps / SHORT_TRAINING)
     is_shortened = trial < 1 or result == LEAST_RESULT_EFFORT
     further_steps = 0 if trial < 1 else min(MOST_FURTHER_STEPS, FURTHER_STEPS_PER_STEP * steps)
-    return Efforts(trial * result, trial * others, is_shortened, further_steps)
+
+    # A pause does the same kinds of work as the check, so its measured time predicts that of the check.
+    work = measuring + trial * (result + OTHER_WEIGHTS * others) * attack
+    work += min(further_steps, USUAL_FURTHER_STEPS) * attack_step * height * min(width, CROP_WIDTH)
+    pause = min(1.0, steps / (2 * ATTACK_STEPS)) * one_pause * height * crop_width
+    return Efforts(trial * result, trial * others, is_shortened, further_steps, work / pause)

@@ -1,9 +1,7 @@
 """Make a network robust with one call."""
 
-import itertools
 import logging
 import math
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -12,6 +10,7 @@ from typing import Any
 
 import torch
 from torch.utils.data import Dataset
+from tqdm import tqdm
 
 from supcore.attack.crops import check_crop_size
 from supcore.attack.search_utils import evenly_spaced
@@ -22,7 +21,7 @@ from supcore.data.given_pairs import chosen_pairs, given_pairs
 from supcore.errors import SupError
 from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.predictions import judge_matcher
-from supcore.networks import StereoNetwork, save_weights
+from supcore.networks import StereoNetwork
 from supcore.networks.base import folded_error
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.eval_mode import evaluation_mode
@@ -34,7 +33,7 @@ from supcore.networks.spec.advice import advice, option_text
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import origin_of, record_origin
 from supcore.training.attacks import window
-from supcore.training.before_after import DefenseCheck, guard_advice
+from supcore.training.before_after import DefenseCheck, RejectedError
 from supcore.training.callers_network import borrowed
 from supcore.training.check_budget import Efforts, check_efforts
 from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST_HELD_OUT, Settings, default_settings
@@ -170,15 +169,11 @@ def defend(
         _train(network, training, options, _extension(settings, seed, say), checkpoint, efforts, say)
 
         # Choose the blend by its clean error, so that the long attack is spent only on weights that are kept.
-        share = check.choose_blend(settings.original_share)
-        if check.failed:
-            header["failed_share"] = max(check.failed)
-        if share is None:
-            file = _unused_name(rejected)
-            save_weights(trained, file, header)
+        try:
+            share = check.choose_blend(settings.original_share, header, rejected)
+        except RejectedError:
             checkpoint.unlink(missing_ok=True)
-            raise _rejection(check, file)
-        header["original_share"] = share
+            raise
         if check.failed:
             say(f"Using {option_text('original_share', share)}, because the clean error is too high with less")
         if on_trained:
@@ -353,19 +348,24 @@ def _train(
     say: Log,
 ) -> None:
     steps = options.length(len(pairs))
-    progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every, time_left=extension.seconds_left)
+
+    def seconds_left(step: int) -> float | None:
+        return extension._time_left.seconds(step, closing_pauses=efforts.pauses)
+
+    progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every, time_left=seconds_left)
     has_estimated = False
 
     def report_step(step: int, row: Row) -> None:
         # Progress lines that include the loss are logged immediately, which shows the time left as soon as it is known.
         nonlocal has_estimated
-        is_first_estimate = not has_estimated and step < steps and extension.seconds_left(step) is not None
+        is_first_estimate = not has_estimated and step < steps and seconds_left(step) is not None
         is_urgent = is_first_estimate or step in (options.checkpoint_every, steps)
         progress(step, f"loss {row['loss']:.4f}" if is_urgent else "")
         if is_first_estimate:
             has_estimated = True
-            length = "" if efforts.is_trial else f", whose attack takes up to {efforts.further_steps} further steps"
-            say(f"That time includes the attacks during the training, but not the closing check{length}")
+            say("That time includes the attacks during the training, and a closing check of the usual length")
+        if step == steps and seconds_left(step):
+            say(f"The closing check takes about {tqdm.format_interval(seconds_left(step))}")
 
     train_stereo(
         network,
@@ -375,24 +375,4 @@ def _train(
         progress=report_step,
         extension=extension,
         on_start=progress.begin,
-    )
-
-
-# ---- weights that fail the check -------------------------------------------------------------------------------------
-def _unused_name(rejected: str | Path | None) -> Path:
-    """Return a path for rejected weights that replaces no file."""
-    if rejected is None:
-        return Path(tempfile.mkdtemp(prefix="supcore-"), "rejected.safetensors")
-    first = Path(rejected)
-    numbered = (first.with_stem(f"{first.stem}{number}") for number in itertools.count(2))
-    return next(file for file in itertools.chain([first], numbered) if not file.exists())
-
-
-def _rejection(check: DefenseCheck, file: Path) -> SupError:
-    """Return the error for a training of which no blend has passed the check."""
-    remedy = "keep the present fallback" if check.is_guarded else guard_advice()
-    return SupError(
-        f"fine-tuning raised the clean D1 to {check.failed[min(check.failed)]:.1f} %, and no blend with the original "
-        f"weights stays within the limit of {check.limit:.1f} %; the rejected weights are in {file}; lower "
-        f"{option_text('learning_rate')}, or {remedy}"
     )

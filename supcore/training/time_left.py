@@ -33,9 +33,9 @@ class TimeLeft:
         yield
         self._pause_seconds.append(self._clock() - begin)
 
-    def seconds(self, finished: int) -> float | None:
-        """Return the time left after ``finished`` steps; None if pauses remain, but none has been measured yet."""
-        pauses_left = sum(pause >= finished for pause in self._pauses)
+    def seconds(self, finished: int, closing_pauses: float = 0) -> float | None:
+        """Return the time for the steps after ``finished``, their pauses and ``closing_pauses``; None if unknown."""
+        pauses_left = closing_pauses + sum(pause >= finished for pause in self._pauses)
         if self._start is None or (pauses_left and not self._pause_seconds):
             return None
         first_step, begin = self._start

@@ -176,6 +176,7 @@ def test_the_time_left_includes_the_pauses_and_is_unknown_before_the_first():
         now += 400
     now += 30
     assert time_left.seconds(60) == 140 + 2 * 400
+    assert time_left.seconds(60, closing_pauses=2.5) == 140 + 4.5 * 400
 
 
 class Interrupted(Model):
@@ -255,6 +256,7 @@ def test_the_check_is_shortened_only_after_a_trial():
     trial = check_budget.check_efforts(network, (256, 640), 10, 15)
     assert (trial.is_shortened, trial.further_steps) == (True, 0)
     assert trial.result == pytest.approx(0.1)
+    assert 1 < trial.pauses < efforts.pauses
 
 
 @pytest.mark.parametrize("experiment", ["defense_kitti", "defense_kitti/nvresnet2d"])
