@@ -7,6 +7,7 @@ from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.display_names import print_run
 from supcore.reporting.html.rendering import landing_page
 from supcore.reporting.leaderboards.ranking import leaderboard
+from supcore.reporting.leaderboards.reservations import with_reservations
 from supcore.reporting.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reporting.reproduction.comparison import COLUMNS
 from supcore.reporting.statistics.summary import read_table
@@ -16,7 +17,6 @@ from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.studies import make_study
 from supcore.studies.protocol.recorded import settings_of_table
 from supcore.studies.ranking import Ranking
-from supcore.studies.reservations import with_reservations
 from supcore.studies.transfer import Transfer
 from supcore.utils.files import write_text
 from supcore.utils.runtime.provenance import code_version

@@ -5,9 +5,9 @@ from supcore.reporting.html.rendering import to_html
 from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.leaderboards.network_facts import network_facts
 from supcore.reporting.leaderboards.ranking import leaderboard
+from supcore.reporting.leaderboards.reservations import with_reservations
 from supcore.reporting.statistics.summary import read_table
 from supcore.studies.protocol.recorded import settings_of_table
-from supcore.studies.reservations import with_reservations
 from supcore.utils.files import write_json, write_text
 from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.runtime.provenance import code_version

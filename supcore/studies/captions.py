@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from supcore import reporting
 from supcore.evaluation.display_names import display_name, ordered, size_key
 from supcore.evaluation.sup_names import epsilon_text, tile_size
+from supcore.reporting.leaderboards.reservations import scene_sources, still_growing
 from supcore.utils.imports import LazyModule
 
 if TYPE_CHECKING:
@@ -56,11 +57,12 @@ def tile_sides(size: str, rows: pd.DataFrame, settings: Mapping[str, Any]) -> st
     return f"{height or 'image height'} × {width}"
 
 
-def scene_sources(rows: pd.DataFrame, settings: Mapping[str, Any]) -> list[str]:
-    """Return the sources in some rows of a transfer table that search for stripes that follow the scene."""
-    if "methods" not in settings:
-        return [source for source in reporting.stripe_searches(rows) if source in reporting.tall_sources(rows)]
-    return [source for source in ordered(rows["source"]) if settings["methods"].get(source, {}).get("is_scene")]
+def growing_note(rows: pd.DataFrame, settings: Mapping[str, Any]) -> str:
+    """Name the sources in some rows of a transfer table whose attacks have not converged. Return "" if all have."""
+    sources = ordered(still_growing(rows, settings)["source"])
+    if not sources:
+        return ""
+    return f"SUPs from {listed(map(display_name, sources))} were still growing stronger at the limit of their steps."
 
 
 def shapes_in_words(attacks: pd.DataFrame, settings: Mapping[str, Any]) -> list[str]:

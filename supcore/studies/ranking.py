@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
 from supcore.attack.options import OPTIMIZERS
+from supcore.reporting.leaderboards.reservations import FEW_SHAPES, has_all_shapes, with_reservations
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import DerivedStudy
 from supcore.studies.captions import listed, shapes_in_words, with_images
-from supcore.studies.reservations import FEW_SHAPES, has_all_shapes, with_reservations
 from supcore.studies.transfer import Transfer
 from supcore.utils.imports import LazyModule
 

@@ -15,6 +15,7 @@ from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
 from supcore.evaluation.display_names import print_as_recorded
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.leaderboards.ranking import BenchmarkResult, Conditions, leaderboard, rank, standing
+from supcore.reporting.leaderboards.reservations import with_reservations
 from supcore.reporting.leaderboards.row import checked, is_same_network
 from supcore.reporting.leaderboards.sources import source_roles
 from supcore.reporting.leaderboards.training_runs import merge_runs
@@ -136,11 +137,13 @@ def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[BenchmarkResult]
     """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
     names = None
     searches = None
+    study = {}
     with suppress(OSError, ValueError, KeyError, TypeError):  # the metadata file may be missing or too old
         settings = read_json(metadata)["settings"]
         names = dict(settings["params"]["names"])
         print_as_recorded(settings)
-        searches = list(settings["params"]["study"]["searches"])
+        study = settings["params"]["study"] | {"recorded": settings.get("recorded", {})}
+        searches = list(study["searches"])
     attacked, searches = source_roles(table, names, searches)
 
     conditions: dict[str, dict[str, Conditions]] = {}
@@ -153,7 +156,7 @@ def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[BenchmarkResult]
         for row in rows[~is_search].to_dict("records"):
             conditions_of_network[_condition(row)] = OWN if row["source"] in own_sources else "evaluated"
         conditions.setdefault(dataset, {})[target] = conditions_of_network
-    return leaderboard(table, attacked, conditions=conditions, stripes=searches)
+    return with_reservations(leaderboard(table, attacked, conditions=conditions, stripes=searches), table, study)
 
 
 def _count_of_sups(rows: pd.DataFrame) -> str:

@@ -14,8 +14,7 @@ from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.display_names import attacked_by, display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.studies.captions import listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
-from supcore.studies.reservations import growing_note
+from supcore.studies.captions import growing_note, listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -13,6 +13,7 @@ from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
 from supcore.studies import make_study
+from supcore.utils.files import write_json
 from tests.unit.reporting.test_printed_tables import NAMES
 from tests.unit.studies.rows import frame, row
 
@@ -205,6 +206,15 @@ def test_the_ranking_and_its_marks_take_the_strongest_shape(tmp_path):
     write_csv(WITH_TALL, tmp_path / "transfer.csv")
     (aanet,) = (row for row in merged_leaderboard([tmp_path / "transfer.csv"]) if row["target"] == "aanet")
     assert (aanet["waves"], aanet["white_box"], aanet["transfer"]) == (65, 70, 40)
+
+
+@pytest.mark.parametrize(("growing", "rank"), [([], 1), ([["aanet_tall", "tall64", 0.02, 0]], None)])
+def test_the_command_leaderboard_ranks_no_attack_that_was_still_growing(tmp_path, growing, rank):
+    write_csv(WITH_TALL, tmp_path / "transfer.csv")
+    params = {"names": {}, "study": {"methods": METHODS}}
+    write_json(tmp_path / "transfer.json", {"settings": {"params": params, "recorded": {"growing": growing}}})
+    (aanet,) = (row for row in merged_leaderboard([tmp_path / "transfer.csv"]) if row["target"] == "aanet")
+    assert aanet["rank"] == rank
 
 
 def test_the_function_leaderboard_needs_no_arguments_to_agree_with_the_ranking():

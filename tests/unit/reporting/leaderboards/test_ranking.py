@@ -234,11 +234,11 @@ def test_the_command_prints_the_leaderboard_and_writes_it_as_csv(tables, tmp_pat
     shown = supcore("leaderboard", *tables, "-o", tmp_path / "board.csv")
     rows = merged_leaderboard(tables)
     title, head, first, *_ = shown.splitlines()
-    assert title == "kitti2015, epsilon 0.02, D1 (%) against ground truth"
+    assert title == "kitti2015, epsilon 0.02, D1 (%) against ground truth: at least"  # the SUPs are square tiles
     assert head.split()[:8] == ["rank", "network", "clean", "noise", "worst", "from", "SUPs", "images"]
     strongest = next(row for row in rows if row["epsilon"] == "0.02")
     errors = [f"{strongest[name]:.1f}" for name in ("clean", "noise", "worst")]
-    assert first.split()[1:5] == [strongest["target"], *errors]
+    assert first.replace("at least", "").split()[1:5] == [strongest["target"], *errors]
     header = (tmp_path / "board.csv").read_text().partition("\n")[0]
     assert header.startswith(
         "dataset,reference,target,epsilon,clean,noise,white_box,transfer,worst,worst_source,worst_size,n_images,n_sups,"

@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
 from supcore.attack.options import DECIDED_ERROR
-from supcore.evaluation.display_names import display_name, ordered
-from supcore.studies.captions import listed, scene_sources
+from supcore.evaluation.display_names import ordered
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -62,7 +61,7 @@ def _reservations(row: BenchmarkResult, own: pd.DataFrame, error: float, setting
     converges = any(float(row["epsilon"]) in methods.get(source, {}).get("converges", ()) for source in own["source"])
 
     reservations = []
-    if len(_still_growing(own, settings)):
+    if len(still_growing(own, settings)):
         reservations.append(GROWING)
     if row["reference"] == "clean":
         reservations.append(NO_GROUND_TRUTH)
@@ -78,16 +77,15 @@ def has_all_shapes(attacks: pd.DataFrame, settings: Mapping[str, Any]) -> bool:
     return bool(attacks["size"].str.startswith("tall").any() and scene_sources(attacks, settings))
 
 
-def _still_growing(rows: pd.DataFrame, settings: Mapping[str, Any]) -> pd.DataFrame:
+def still_growing(rows: pd.DataFrame, settings: Mapping[str, Any]) -> pd.DataFrame:
     """Return the rows of a transfer table whose SUP was still growing stronger when its attack reached the limit."""
     growing = [tuple(sup) for sup in settings.get("recorded", {}).get("growing", ())]
     sups = rows[["source", "size", "epsilon", "seed"]].dropna()
     return rows.loc[[index for index, *sup in sups.itertuples() if tuple(sup) in growing]]
 
 
-def growing_note(rows: pd.DataFrame, settings: Mapping[str, Any]) -> str:
-    """Name the sources in some rows of a transfer table whose attacks have not converged. Return "" if all have."""
-    sources = ordered(_still_growing(rows, settings)["source"])
-    if not sources:
-        return ""
-    return f"SUPs from {listed(map(display_name, sources))} were still growing stronger at the limit of their steps."
+def scene_sources(rows: pd.DataFrame, settings: Mapping[str, Any]) -> list[str]:
+    """Return the sources in some rows of a transfer table that search for stripes that follow the scene."""
+    if "methods" not in settings:
+        return [source for source in reporting.stripe_searches(rows) if source in reporting.tall_sources(rows)]
+    return [source for source in ordered(rows["source"]) if settings["methods"].get(source, {}).get("is_scene")]
