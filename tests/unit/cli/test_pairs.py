@@ -6,8 +6,9 @@ import pytest
 import torch
 
 from supcore.cli.common.options import chosen_network
-from supcore.data import read_pair
+from supcore.data import find_pairs, read_pair
 from supcore.data.image_io import read_image, write_image
+from supcore.evaluation.pair_hashes import pair_hash
 from supcore.networks import load_pretrained
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.pictures import attack_picture
@@ -80,6 +81,15 @@ def test_without_ground_truth_errors_are_against_the_clean_prediction(sup):
     assert "bad2 (%)" in shown
     assert "clean prediction" in shown
     assert "ground truth" not in shown
+
+
+def test_a_fold_leaves_out_pairs_that_the_sup_was_made_on(tmp_path):
+    seen = [pair_hash(sample) for sample in find_pairs(STREETS / "left", STREETS / "right")]
+    StereoPerturbation.from_tiles(*torch.zeros(2, 3, 8, 8), (64, 128), 0.02).save(
+        tmp_path / "sup.safetensors", {"seen_pairs": seen}
+    )
+    line = refused("evaluate", *TOY, *PAIRS, "--sup", tmp_path / "sup.safetensors", "--fold", 1)
+    assert "was optimized on 2 of these 2 pairs" in line
 
 
 def test_evaluate_leaves_out_pairs_that_the_sup_was_made_on(sup, tmp_path, caplog):
