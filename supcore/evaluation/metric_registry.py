@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, Literal
 
+from supcore.utils.imports.source_files import digest, own_sources, source_of
+
 if TYPE_CHECKING:
     from torch import Tensor
 
@@ -113,6 +115,17 @@ METRICS = {
 def optional_metrics() -> list[str]:
     """Return the names of the metrics that are measured only on request."""
     return [name for name, metric in METRICS.items() if metric.measured == "on request"]
+
+
+def added_metric_code(names: Iterable[str]) -> list[str]:
+    """Identify the code and the options of the metrics that a user has added. The others have a stage version."""
+    code = []
+    for name in names:
+        metric = METRICS[name]
+        source = source_of(metric.function)
+        if source and metric.function != "supcore.metrics:bad_pixels":
+            code.append(f"{metric.function} {dict(metric.options)} {digest([source, *own_sources(metric.function)])}")
+    return code
 
 
 def asked_metrics(columns: Iterable[Hashable], ending: str = "") -> list[str]:

@@ -13,7 +13,7 @@ from supcore.data.dataset import StereoDataset, resize_disparity
 from supcore.data.image_io import write_image
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Condition
-from supcore.evaluation.metric_registry import METRICS, Metric
+from supcore.evaluation.metric_registry import METRICS, Metric, added_metric_code, optional_metrics
 from supcore.evaluation.own_pairs_summary import summary
 from supcore.evaluation.per_image_errors import evaluate, write_records
 from supcore.metrics import mean_over_pixels, valid_pixels
@@ -71,6 +71,17 @@ def new_metric(monkeypatch):
 @pytest.fixture
 def new_records(new_metric, target, conditions):
     return evaluate(replace(target, metrics=("accuracy",)), conditions)
+
+
+def test_the_code_of_an_added_metric_is_identified_and_that_of_the_included_ones_is_not(tmp_path, monkeypatch):
+    assert added_metric_code(optional_metrics()) == []
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setitem(METRICS, "mine", Metric("my_metric:error", "Mine", "px", "mine"))
+    codes = set()
+    for body in ("return 1", "return 2", "return 1"):
+        (tmp_path / "my_metric.py").write_text(f"def error(): {body}")
+        codes.update(added_metric_code(["bad1", "mine"]))
+    assert len(codes) == 2
 
 
 def test_a_new_metric_is_in_records(new_records, target):
