@@ -3,12 +3,15 @@
 import re
 from importlib import import_module
 
+import pandas as pd
 import pytest
 import torch
 
 from docs.extensions import key_tables, result_tables
+from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.evaluation.display_names import display_name
 from supcore.networks import NETWORKS, build_network
+from supcore.workflow.planning.paper import sequence_datasets
 from tests.configurations import REPOSITORY
 from tests.docs.blocks import blocks
 from tests.docs.public_names import reference_names
@@ -53,6 +56,15 @@ def test_tables_of_results_are_those_of_the_stored_ones(page):
     """``make result-tables`` writes them anew."""
     text = page.read_text(encoding="utf-8")
     assert result_tables.written(text) == text
+
+
+def test_no_stored_table_has_intervals_over_the_frames_of_a_video():
+    for folder, files in RUNS.items():
+        sequences = sequence_datasets(plan_of(*files)) if (STORED / folder).is_dir() else []
+        for file in (STORED / folder).glob("*.csv") if sequences else ():
+            table = pd.read_csv(file)
+            if "dataset" in table:
+                assert table[table["dataset"].isin(sequences)].filter(like="_ci_").isna().all(axis=None), file
 
 
 def test_the_map_for_contributors_has_every_top_level_entry_and_no_other():
