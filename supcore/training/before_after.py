@@ -179,7 +179,6 @@ class DefenseCheck:
                 return share
             self.failed[share] = error
             header["failed_share"] = share
-
         self._trained.load_state_dict(tuned)
         file = _unused_name(rejected)
         save_weights(self._trained, file, header)

@@ -358,14 +358,15 @@ def _train(
     def report_step(step: int, row: Row) -> None:
         # Progress lines that include the loss are logged immediately, which shows the time left as soon as it is known.
         nonlocal has_estimated
-        is_first_estimate = not has_estimated and step < steps and seconds_left(step) is not None
+        seconds = seconds_left(step)
+        is_first_estimate = not has_estimated and step < steps and seconds is not None
         is_urgent = is_first_estimate or step in (options.checkpoint_every, steps)
         progress(step, f"loss {row['loss']:.4f}" if is_urgent else "")
         if is_first_estimate:
             has_estimated = True
             say("That time includes the attacks during the training, and a closing check of the usual length")
-        if step == steps and seconds_left(step):
-            say(f"The closing check takes about {tqdm.format_interval(seconds_left(step))}")
+        if step == steps and seconds:
+            say(f"The closing check takes about {tqdm.format_interval(seconds)}")
 
     train_stereo(
         network,
