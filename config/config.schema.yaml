@@ -572,6 +572,9 @@ properties:
             epsilons:
               description: Epsilons, of which each perturbed crop draws one. The default is that of `supcore defend`.
               $ref: "#/$defs/epsilons"
+            every_step:
+              description: If `true`, each crop is attacked before its step instead of in pauses, as for a guard's fallback.
+              type: boolean
             attacks:
               description: Number of attacks. The default grows with the steps.
               type: integer

@@ -64,7 +64,7 @@ training:
       gradient_clip: 1.0
       checkpoint_every: 400
     validation: [{dataset: kitti2015, split: validation}]
-    steps: 2000
+    steps: 1200
     learning_rate: 0.005
 
 finetuning:
@@ -73,9 +73,11 @@ finetuning:
     start: {network: fallback, weights: clean}
     validation: {dataset: kitti2015, split: validation}
     augmentation: {vertical_flip: 0, color: 0.2, view_color: 0.03}
-    steps: 8000
+    crop_size: [192, 288]
+    steps: 7000
     learning_rate: 0.003
-    alternating: {attacks: 120}
+    probability: 0.8
+    alternating: {every_step: true}
 
 evaluation:
   datasets:

@@ -19,7 +19,7 @@ from supcore.utils.runtime.device import forked_random_state
 
 NEARER, FARTHER, EITHER = 1, -1, 0  # the sign of the errors that an ascent seeks
 LONGEST_STEP = 0.2  # the mean change of an element in the first step of a short ascent, in units of epsilon
-_MOMENTUM = 0.9
+MOMENTUM = 0.9
 _MOST_TIMES_MEAN = 2.0  # no element moves more than this many times as far as the average element
 _GRAY_SHARE = 0.7  # most networks respond mainly to brightness, so the gradient is averaged over the colors this much
 _BAND = 15  # the number of rows whose gradients are normalized together
@@ -76,7 +76,7 @@ class ErrorAscent:
         left, right, references = self._crops(sup.size, generator)
 
         losses = []
-        velocity *= _MOMENTUM
+        velocity *= MOMENTUM
         with frozen(*self.networks, pixels=left[:, 0].numel()), forked_random_state(left.device, seed):
             for network, reference in zip(self.networks, references.split(1, dim=1), strict=True):
                 views = [with_gradients(view) for view in sup(left, right)]
@@ -88,11 +88,10 @@ class ErrorAscent:
                 loss = (errors * counts).sum() / counts.sum().clamp(min=1)
                 gradients = [gradient.sum(dim=0) for gradient in gradients_of(loss, views, network)]
                 # A network that returns NaN has no gradient on this crop, and its pixels are already wrong.
-                velocity += _direction(mean_over_tiles(gradients, sup.size).nan_to_num(0, 0, 0))
+                velocity += direction_of(mean_over_tiles(gradients, sup.size).nan_to_num(0, 0, 0))
                 losses.append(loss.detach().nan_to_num(1))
 
-        change = _with_unit_mean(velocity).clamp(-_MOST_TIMES_MEAN, _MOST_TIMES_MEAN)
-        sup.left, sup.right = torch.stack((sup.left, sup.right)) + length * sup.epsilon * change
+        sup.left, sup.right = torch.stack((sup.left, sup.right)) + length * sup.epsilon * change_along(velocity)
         sup.project()
         return float(torch.stack(losses).mean())
 
@@ -107,7 +106,7 @@ class ErrorAscent:
         return [crop(maps) for maps in parts]
 
 
-def _direction(gradient: Tensor) -> Tensor:
+def direction_of(gradient: Tensor) -> Tensor:
     """Convert the 2×3×h×w gradient of the tiles to a direction in which every band of rows has a similar weight.
 
     Without this normalization, the sky would dominate a tall tile, because it is the easiest region to attack.
@@ -117,6 +116,11 @@ def _direction(gradient: Tensor) -> Tensor:
     row_sizes = gradient.abs().mean(dim=(0, 1, 3))
     band_sizes = F.avg_pool1d(F.pad(row_sizes[None], (_BAND // 2, _BAND // 2), mode="replicate"), _BAND, stride=1)
     return gradient / (band_sizes.view(-1, 1) + _FLOOR)
+
+
+def change_along(velocity: Tensor) -> Tensor:
+    """Return the change of the tiles in a step of length 1, in which the average element moves by about 1."""
+    return _with_unit_mean(velocity).clamp(-_MOST_TIMES_MEAN, _MOST_TIMES_MEAN)
 
 
 def _with_unit_mean(values: Tensor) -> Tensor:

@@ -122,7 +122,7 @@ class Fallback(StereoNetwork):
         shrinkage = math.ceil(searched / (LEVEL * MOST_LEVELS))
         levels = math.ceil(searched / (LEVEL * shrinkage))
 
-        gray = torch.cat([left, right]).mean(dim=1, keepdim=True)
+        gray = torch.cat([view.mean(dim=1, keepdim=True) for view in (left, right)])
         unit = self.padding_unit * shrinkage
         gray = F.pad(gray, (0, -width % unit, 0, -height % unit), "replicate")
         quarter = self._quarter_features(F.avg_pool2d(gray, 2 * shrinkage))
@@ -185,22 +185,20 @@ def correlations(of_left: Tensor, of_right: Tensor, levels: int) -> Tensor:
         (N·levels)×8×h×w values in (-1, 1), in channels-last format. The channels of level k are those of all groups at
         the disparities 8k and 8k + 4 px. They are 0 where the match lies outside the image.
     """
-    batch, _, height, width = of_left.shape
-    steps = 2 * levels
-    left, right = (_shortened(features) for features in (of_left, of_right))
-    products = left.transpose(3, 4) @ F.pad(right, (steps - 1, 0))
-
-    # Cell x needs the columns from 2x on. Reading the rows with a length that is larger by 2 moves them to the front.
-    length = products.shape[4] + 2
-    skewed = F.pad(products.flatten(3), (0, 2 * width)).unflatten(3, (width, length))
-    band = skewed[..., :steps].flip(4).unflatten(4, (levels, 2))
-    return band.permute(0, 4, 2, 3, 1, 5).reshape(batch * levels, height, width, 2 * GROUPS).permute(0, 3, 1, 2)
+    width = of_left.shape[3]
+    left = _shortened(of_left).repeat_interleave(2, dim=4)
+    # Each cell of the right view gets its own column, followed by the column 4 px to its left.
+    right = F.pad(_shortened(of_right), (0, 0, 2 * levels - 1, -1)).unflatten(3, (-1, 2))
+    right = torch.stack((right[:, :, :, :, 1], right[:, :, :, :, 0]), dim=5).flatten(4)
+    # One level at a time stays in the cache, unlike a matrix product of whole rows.
+    products = [(left * right[:, :, :, start : start + width]).sum(dim=1) for start in reversed(range(levels))]
+    return torch.stack(products, dim=1).flatten(0, 1).permute(0, 3, 1, 2)
 
 
 def _shortened(features: Tensor) -> Tensor:
-    """Split N×C×h×w features into N×G×h×(C/G)×w vectors that are shorter than 1. Faint features stay faint."""
-    groups = features.contiguous().unflatten(1, (GROUPS, -1))
-    return (groups * (groups.square().sum(dim=2, keepdim=True) + 1).rsqrt()).transpose(2, 3)
+    """Split N×C×h×w features into N×(C/G)×h×w×G vectors that are shorter than 1. Faint features stay faint."""
+    groups = features.unflatten(1, (GROUPS, -1)).permute(0, 2, 3, 4, 1).contiguous()
+    return groups * (groups.square().sum(dim=1, keepdim=True) + 1).rsqrt()
 
 
 def _doubled(maps: Tensor) -> Tensor:

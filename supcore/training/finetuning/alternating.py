@@ -15,6 +15,7 @@ from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, scene_candidates
 from supcore.attack.stripe.screening_search import repeating
+from supcore.attack.sup.error_ascent import EITHER
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
@@ -24,7 +25,8 @@ from supcore.training.defaults import ATTACK_STEPS, FOR_SMALL, STRIPE_EFFORT, at
 from supcore.training.distributed import Shard
 from supcore.training.finetuning.base import Finetuning
 from supcore.training.finetuning.loss import logarithmic_loss, wrong_shares
-from supcore.training.finetuning.pool import Choice, Pool
+from supcore.training.finetuning.pool import Choice, Pool, cut_out
+from supcore.training.finetuning.running_attack import SIDES, RunningAttack
 from supcore.training.finetuning.shifted_crops import moved_crop
 from supcore.training.options import TrainingOptions
 from supcore.training.pseudo_labels import LabeledPairs, check_crop_width
@@ -40,6 +42,9 @@ LEAST_CONTRAST = 0.5
 TILE_WIDTHS = (64, 48, 64, 96, 64, 80, 64)  # px, for successive attacks; the periods in a tile divide its width
 ATTACKED_PAIRS = 16  # the number of pairs in one attack, including `SELECTING_PAIRS`
 SELECTING_PAIRS = 4  # the number of pairs on which an attack selects its strongest initialization
+RUNNING_SHARE = (
+    0.8  # with `every_step`, the fraction of perturbed crops that receive running tiles instead of the pool's
+)
 THUMBNAIL = (8, 20)  # px; the size at which pairs are compared to find similar ones
 
 
@@ -66,6 +71,8 @@ class AlternatingFinetuning(Finetuning):
         original_share: the fraction of the original weights in the result, in [0, 1). Higher values reduce the clean
             error but increase the worst-case error. It does not affect the training steps, so an interrupted run can
             resume with a different value.
+        every_step: whether to attack each crop before its training step, instead of pausing. This is how a guard's
+            fallback is trained. ``attacks`` then defaults to 0.
     """
 
     extra_block: ClassVar[bool] = False
@@ -79,6 +86,7 @@ class AlternatingFinetuning(Finetuning):
     seed: int = 0
     log: Callable[[str], object] | None = field(default=None, repr=False, compare=False)
     original_share: float = 0.0
+    every_step: bool = False
     selection: Selection = field(default="last", init=False)
 
     def __post_init__(self) -> None:
@@ -94,6 +102,8 @@ class AlternatingFinetuning(Finetuning):
     def identity(self) -> dict[str, Any]:
         """Return the settings that affect the training steps, for the checkpoint's fingerprint."""
         settings = {name: getattr(self, name) for name in ("probability", "attacks", "ground_truth", "seed")}
+        if self.every_step:  # the checkpoints of earlier releases lack this key
+            settings["every_step"] = True
         return {"alternating": {"epsilons": list(self.epsilons), **settings}}
 
     def assess(self, network: StereoNetwork) -> dict[str, float]:
@@ -147,14 +157,22 @@ class AlternatingFinetuning(Finetuning):
         check_crop_width(self._pairs, self._crop_size[1])
         self._batch_size = options.batch
         self._steps = options.length(len(self._pairs))
-        count = min(attack_count(self._steps) if self.attacks is None else self.attacks, self._steps)
+        default_count = 0 if self.every_step else attack_count(self._steps)
+        count = min(default_count if self.attacks is None else self.attacks, self._steps)
         self._pauses = [self._steps * number // (count + 1) for number in range(1, count + 1)]
         self._time_left = TimeLeft(self._steps, self._pauses)
         self._pool = Pool(None if state is None else state["pool"])
         self._profile: Tensor | None = None if state is None else state["profile"]
+        self._running = None
+        if self.every_step:
+            self._running = RunningAttack(self._pairs[0].left.shape[1], self.seed, state and state["running"])
 
     def _state(self) -> dict[str, Any]:
-        return {"pool": self._pool.state(), "profile": self._profile}
+        return {
+            "pool": self._pool.state(),
+            "profile": self._profile,
+            "running": self._running and self._running.state(),
+        }
 
     def _before_step(self, network: StereoNetwork, step: int, details: Sequence[Tensor]) -> None:
         self._rows, self._moves = details
@@ -203,21 +221,36 @@ class AlternatingFinetuning(Finetuning):
     def perturb(self, network: StereoNetwork, step: int, left: Tensor, right: Tensor, truth: Tensor) -> Views:
         """Add the perturbations of this step to N×3×h×w views in [0, 1], whose labels are the N×1×h×w ``truth``."""
         own_places = range(self._batch_size)[Shard.current().part]
-        changes = torch.zeros(len(left), 2, *left.shape[1:])
-        self._choices: dict[int, Choice] = {}  # the perturbation of each crop, by its index in the whole batch
+        signs = torch.zeros(len(left), 2, *left.shape[1:])
+        epsilons = torch.zeros(len(left), 1, 1, 1, 1)
+        sides = [EITHER] * len(left)
+        self._choices: dict[int, Choice] = {}  # the pool's perturbation of each crop, by its index in the whole batch
+        if self._running:
+            self._running.begin_step(step)
         for place in range(self._batch_size):
             generator = numpy_generator(self.seed, "perturbed crop", step, place)
             if generator.random() >= self.probability:
                 continue
-            self._choices[place] = self._pool.draw(generator)
-            if place in own_places:
-                index = own_places.index(place)
+            if not self._running or generator.random() >= RUNNING_SHARE:
+                self._choices[place] = self._pool.draw(generator)
+            if place not in own_places:
+                continue
+            index = own_places.index(place)
+            rows, moves = self._rows[index], self._moves[index]
+            if place in self._choices:
                 profile = self._profile_of(index, truth[index, 0].cpu(), generator)
-                rows, moves = self._rows[index], self._moves[index]
-                signs = self._pool.signs(self._choices[place], rows, moves, profile, left.shape[3], generator)
-                changes[index] = float(generator.choice(self.epsilons)) * signs
-        of_left, of_right = changes.to(left.device).unbind(1)
-        return (left + of_left).clamp(0, 1), (right + of_right).clamp(0, 1)
+                signs[index] = self._pool.signs(self._choices[place], rows, moves, profile, left.shape[3], generator)
+            elif self._running:
+                number = (step * self._batch_size + place) % len(SIDES)
+                signs[index] = cut_out(self._running.tiles[number], rows, torch.arange(left.shape[3]), moves)
+                sides[index] = SIDES[number]
+            epsilons[index] = float(generator.choice(self.epsilons))
+
+        views = torch.stack((left, right), dim=1)
+        if self._running:
+            signs = self._running.climb(network, views, signs, epsilons, truth, sides)
+        left, right = (views + (epsilons * signs).to(views.device)).clamp(0, 1).unbind(1)
+        return left.contiguous(), right.contiguous()
 
     def _profile_of(self, index: int, label: Tensor, generator: np.random.Generator) -> Tensor:
         """Return the disparity that stripes follow in each row of a crop: its own median, or that of many scenes."""

@@ -126,15 +126,18 @@ def _random_stripes(generator: np.random.Generator) -> SceneWave:
 
 
 def _sup_signs(tiles: Tensor, rows: Tensor, moves: Tensor, width: int, generator: np.random.Generator) -> Tensor:
-    """Cut the rows of a crop out of a SUP, and shift its right tile like the crop's right view."""
-    _, _, tile_height, tile_width = tiles.shape
-    first_column = int(generator.integers(tile_width))
+    """Cut a crop out of a SUP, at a random position and with a random sign."""
+    first_column = int(generator.integers(tiles.shape[3]))
     if generator.random() < 0.5:
         first_column = STRIDE * math.floor(first_column / STRIDE)
     if generator.random() < 0.5:
         rows = rows + int(generator.integers(-MOST_ROWS_MOVED, MOST_ROWS_MOVED + 1))
+    return int(generator.choice((-1, 1))) * cut_out(tiles.float(), rows, first_column + torch.arange(width), moves)
 
-    left, right = int(generator.choice((-1, 1))) * tiles[:, :, rows % tile_height].float()
-    columns = first_column + torch.arange(width)
+
+def cut_out(tiles: Tensor, rows: Tensor, columns: Tensor, moves: Tensor) -> Tensor:
+    """Return h rows and w columns of repeated 2×3×H×W tiles. Each row of the right tile is shifted by its move (px)."""
+    _, _, tile_height, tile_width = tiles.shape
+    left, right = tiles[:, :, rows % tile_height]
     right_columns = (columns + moves[:, None]) % tile_width
     return torch.stack((left[..., columns % tile_width], right.gather(2, right_columns.expand(3, -1, -1))))
