@@ -41,7 +41,7 @@ def continue_attack(
         state: the progress of an interrupted call, or an empty dictionary. It is updated in place.
 
     Returns:
-        ``convergence``, and the 2×3×h×w ``tiles`` of ±epsilon, which are None if ``given`` remains the strongest.
+        ``convergence``, and the 2×3×h×w ``tiles``, which are None if ``given`` remains the strongest.
     """
 
     def report(step: Step) -> None:

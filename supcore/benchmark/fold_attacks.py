@@ -33,6 +33,7 @@ from supcore.evaluation.per_image_errors import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.acceleration import networks_of_library
+from supcore.networks.guard.network import GuardedNetwork
 from supcore.networks.spec.architecture import Architecture
 from supcore.perturbation.compact import Wave, packed
 from supcore.utils.runtime.device import forked_random_state
@@ -350,7 +351,13 @@ class FoldAttacks:
 
         By default, these are the attacked pairs of the fold.
         """
+        if isinstance(pattern, list) and pattern[0].is_soft:
+            pattern = pattern[0].tiles(self.image_size, EPSILON)
         tensors, header = packed(pattern)
+        # Rounding to ±epsilon can expose a perturbation to a guard's check.
+        is_guarded = isinstance(self._network, GuardedNetwork)
+        if is_guarded and isinstance(pattern, Tensor) and (pattern.abs() < EPSILON).any():
+            tensors, header = {"left": pattern[0].cpu().clone(), "right": pattern[1].cpu().clone()}, {}
         header |= self._origin
         header |= {"attack": source, "epsilon": EPSILON, "image_size": list(self.image_size), "seed": self._run.seed}
         header[HEADER] = hashes or self.fold.attacked_hashes

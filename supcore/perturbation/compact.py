@@ -39,6 +39,8 @@ class Wave(NamedTuple):
         shift: how far the right view's stripes are shifted to the left, as a fraction of the period.
         phase: the phase of the left view's stripes, as a fraction of the period.
         color: an index into :data:`COLORS`.
+        amplitude: the largest change of a pixel, as a fraction of epsilon.
+        is_smooth: whether the brightness changes gradually, instead of in two steps per period.
 
     Examples:
         >>> Wave(down=0, across=0.25, shift=0.25).tiles((1, 4), epsilon=1.0)[:, 0, 0].tolist()
@@ -50,17 +52,43 @@ class Wave(NamedTuple):
     shift: float
     phase: float = 0.0
     color: int = 0
+    amplitude: float = 1.0
+    is_smooth: bool = False
+
+    @property
+    def is_soft(self) -> bool:
+        """Whether some elements are below epsilon. Compact files cannot store such stripes."""
+        return self.amplitude < 1 or self.is_smooth
+
+    def parameters(self) -> dict[str, Any]:
+        """Return the fields for a file header. Only soft stripes need the last two."""
+        return dict(zip(self._fields if self.is_soft else self._fields[:-2], self, strict=False))
 
     def tiles(self, size: tuple[int, int], epsilon: float, profile: Sequence[float] | None = None) -> Tensor:
-        """Draw the stripes of the left and right views: 2×3×h×w, with every element ±epsilon.
+        """Draw the stripes of the left and right views: 2×3×h×w, with every element ±epsilon unless they are soft.
 
         Args:
             size: (h, w) in pixels.
-            epsilon: the amplitude, in intensity units.
+            epsilon: the bound, in intensity units.
             profile: h disparities in pixels, from the top row to the bottom row. Each row of the right view is shifted
                 to the left by its disparity, in addition to ``shift``.
         """
-        return sum_of_waves([self], size, epsilon, profile)
+        if not self.is_smooth:
+            return sum_of_waves([self], size, self.amplitude * epsilon, profile)
+        # Two parabolas approximate a sine, whose rounding differs between CPUs.
+        place = self._places(size, profile)
+        brightness = torch.from_numpy(16 * (0.5 - place) * (0.5 - np.abs(0.5 - place))).float()
+        return self.amplitude * epsilon * brightness[:, None] * torch.tensor(COLORS[self.color]).view(3, 1, 1)
+
+    def _places(self, size: tuple[int, int], profile: Sequence[float] | None) -> np.ndarray:
+        """Return the position of each pixel of both views within its period: 2×h×w in [0, 1)."""
+        y, x = np.ogrid[: size[0], : size[1]]
+        left = self.down * y + self.across * x + self.phase
+        right = left + self.shift
+        if profile is not None:
+            right += self.across * np.array(profile)[:, None]
+        periods = np.stack([left, right])
+        return periods - np.floor(periods)
 
 
 def sum_of_waves(
@@ -70,15 +98,9 @@ def sum_of_waves(
 
     See :meth:`Wave.tiles` for the other arguments.
     """
-    y, x = np.ogrid[: size[0], : size[1]]
     brightness = np.zeros((2, *size))
     for wave in waves:
-        left = wave.down * y + wave.across * x + wave.phase
-        right = left + wave.shift
-        if profile is not None:
-            right += wave.across * np.array(profile)[:, None]
-        periods = np.stack([left, right])
-        place = periods - np.floor(periods)
+        place = wave._places(size, profile)
         # Use a triangle wave, because the rounding of a sine differs between CPUs.
         brightness += np.abs(np.abs(place - 0.25) - 0.5) - 0.25 if len(waves) > 1 else 0.5 - place
     is_bright = torch.from_numpy(brightness > 0)
@@ -88,7 +110,7 @@ def sum_of_waves(
 def packed(pattern: list[Wave] | Tensor) -> tuple[dict[str, Tensor], dict[str, Any]]:
     """Return the tensors and header entries that store a list of waves, or 2×3×h×w tiles of ±epsilon, in a file."""
     if isinstance(pattern, list):
-        first, *others = (wave._asdict() for wave in pattern)
+        first, *others = (wave.parameters() for wave in pattern)
         header = {"format": FORMAT, "wave": first}
         if others:
             header["added_waves"] = others
@@ -137,6 +159,7 @@ def _checked_wave(numbers: Any) -> Wave:
     """Build a wave from the parameters in a file header, and raise a SupError if they are invalid."""
     with suppress(TypeError, ValueError, OverflowError):
         wave = Wave(**numbers)
-        if type(wave.color) is int and 0 <= wave.color < len(COLORS) and all(map(math.isfinite, wave)):
+        has_color = type(wave.color) is int and 0 <= wave.color < len(COLORS)
+        if has_color and not wave.is_soft and all(map(math.isfinite, wave)):
             return wave
     raise SupError(f"is damaged: a wave needs finite numbers, and a color from 0 to {len(COLORS) - 1}; {_REMEDY}")

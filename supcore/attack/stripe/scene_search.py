@@ -117,7 +117,7 @@ def strongest_stripes(
         width: the width W of the result in pixels; by default, that of the pairs.
 
     Returns:
-        The stripes of both views, 2×3×H×W with every element ±epsilon, and their description: the parameters of the
+        The stripes of both views, 2×3×H×W within ±epsilon, and their description: the parameters of the
         ``Wave``, whether it ``follows_scene``, and its ``search_error`` in percent on all pairs.
     """
     size = (context.size[0], width or context.size[1])
@@ -130,7 +130,7 @@ def strongest_stripes(
     compared = scale_by_effort(len(whole_pairs), min(1.0, effort))
     screening: Screening[SceneWave] = Screening(context, whole_pairs, draw)
     strongest, *_ = screening.ranked(scene_candidates(context, profile, seed, searches, effort), compared)
-    description: dict[str, Any] = strongest.wave._asdict()
+    description = strongest.wave.parameters()
     description["follows_scene"] = strongest.follows_scene
     description["search_error"] = screening.error(strongest, compared)
     return draw(strongest), description

@@ -8,6 +8,7 @@ import numpy as np
 from scipy.stats import qmc
 
 from supcore.attack.screening import Screening, SearchContext, scale_by_effort
+from supcore.networks.guard.network import GuardedNetwork
 from supcore.perturbation.compact import COLORS, Wave
 
 _Range = tuple[float, float]
@@ -27,6 +28,8 @@ _RANGES_IN_SCENE = ((7, 64), (14, 72), (0.15, 0.5))
 # The ranges of a wide search in the scene. Defended networks remain vulnerable to broad stripes that match far in front
 # of the scene or behind it.
 _WIDE_RANGES_IN_SCENE = ((10, 200), (20, 140), (0.35, 0.85))
+# A guard rejects the disparities of stripes that it can see, so softer stripes can be stronger: (amplitude, is_smooth).
+SHAPES = ((1.0, False), (1.0, True), (0.6, False), (0.6, True), (0.35, False))
 STRIDE = 64  # px, a multiple of common network strides; stripes with this period affect all features equally
 
 
@@ -39,6 +42,8 @@ def race_stripes(
     wide: bool = False,
 ) -> list[Wave]:
     """Search for stripes, and return a diverse set of the strongest patterns, the best first.
+
+    For a guarded network, the search includes smooth waves and lower amplitudes.
 
     Args:
         scenes: the network, and the pairs to search on.
@@ -56,6 +61,9 @@ def race_stripes(
 
     # Screen gray stripes across the parameter ranges, then try the best patterns in the other colors.
     starts = _starts(scale_by_effort(STARTS, effort), *start_ranges(profile is not None, wide), generator)
+    is_guarded = isinstance(scenes.network, GuardedNetwork)
+    if is_guarded:
+        starts = _in_shapes(starts, generator)
     field = screening.ranked(starts, 1)[: scale_by_effort(10, effort)]
     colored = []
     for wave in screening.ranked(field, 2)[: scale_by_effort(1, effort)]:
@@ -68,6 +76,8 @@ def race_stripes(
         neighbors = []
         for leader in leaders[: scale_by_effort(count, root)]:
             neighbors += _neighbors(leader, scale_by_effort(NEIGHBORS, root), reach, generator)
+        if is_guarded:
+            neighbors[::2] = _in_shapes(neighbors[::2], generator)
         promising = screening.ranked(neighbors, 1)[: scale_by_effort(6, effort)]
         promising = screening.ranked(promising, 2)[: scale_by_effort(3, root)]
         field = screening.ranked([*leaders, *promising], scale_by_effort(4, root))
@@ -101,6 +111,12 @@ def _starts(
         shift = shifts[0] + shift * (shifts[1] - shifts[0])
         waves.append(Wave(slant * frequency(down, *periods_down), frequency(across, *periods_across), shift))
     return waves
+
+
+def _in_shapes(waves: Sequence[Wave], generator: np.random.Generator) -> list[Wave]:
+    """Give each wave one of the ``SHAPES`` at random."""
+    shapes = [SHAPES[index] for index in generator.integers(len(SHAPES), size=len(waves))]
+    return [wave._replace(amplitude=shape[0], is_smooth=shape[1]) for wave, shape in zip(waves, shapes, strict=True)]
 
 
 def frequency(place: float, shortest: float, longest: float) -> float:

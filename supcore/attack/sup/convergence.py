@@ -122,6 +122,7 @@ class Continuation:
         most_steps: int = MOST_FURTHER_STEPS,
     ) -> None:
         self._networks = networks
+        self._is_guarded = any(isinstance(network, GuardedNetwork) for network in networks)
         self._given = given
         training, validation = usable_pairs(training, validation)
         self._training = ReferencePairs(networks, training, given.image_size)
@@ -150,7 +151,7 @@ class Continuation:
         error = self._error(self._sup(tiles))
         zero = torch.zeros(2, 3, *self._tile_size)
         continued = _one_period(tiles) if tiles.shape[3] > max(self._tile_size[1], *_PERIODS) else tiles
-        starts = STARTS if any(isinstance(network, GuardedNetwork) for network in self._networks) else _OF_ANY_NETWORK
+        starts = STARTS if self._is_guarded else _OF_ANY_NETWORK
         self._state.update(
             best={"tiles": tiles, "start": None, "step": 0, "error": error},
             tiles=dict.fromkeys(starts, zero) | {"continued": continued},
@@ -230,14 +231,15 @@ class Continuation:
     def _end_round(self, start: str) -> StereoPerturbation:
         """Validate the tiles of a start, rounded to ±epsilon, which strengthens them and allows one-bit storage."""
         state = self._state
-        tiles = torch.where(state["tiles"][start] > 0, self._given.epsilon, -self._given.epsilon).cpu()
-        sup = self._sup(tiles)
-        error = self._error(sup)
+        candidates = [torch.where(state["tiles"][start] > 0, self._given.epsilon, -self._given.epsilon).cpu()]
+        if self._is_guarded:  # rounding can also expose the tiles to the check
+            candidates.append(state["tiles"][start].cpu())
+        error, tiles = max(((self._error(self._sup(each)), each) for each in candidates), key=lambda found: found[0])
         state["errors"][start].append(error)
         state["round"] = None
         if error > state["best"]["error"]:
             state["best"] = {"tiles": tiles, "start": start, "step": state["steps"], "error": error}
-        return sup
+        return self._sup(tiles)
 
     def _error(self, sup: StereoPerturbation) -> float:
         with frozen(*self._networks):

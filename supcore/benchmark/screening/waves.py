@@ -64,6 +64,7 @@ def race_textures(
 
 def _around(wave: Wave, generator: np.random.Generator) -> _Texture:
     """Sample a texture of waves similar to ``wave``, at one of its two smallest apparent disparities or at zero."""
+    wave = wave._replace(amplitude=1.0, is_smooth=False)  # a sum has only two values
     parts = []
     for slant, change in generator.normal(size=(WAVES, 2)).tolist():
         parts.append(wave._replace(down=wave.down + SLANT * slant, across=wave.across * math.exp(SPREAD * change)))
