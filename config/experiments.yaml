@@ -26,7 +26,7 @@ guard:
   data: KITTI 2015, DrivingStereo
   time: not measured
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
-  makes: [tables/transfer.csv, tables/ranking.csv, tables/corruptions.csv]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 
 defense_kitti:
   about: The method of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark

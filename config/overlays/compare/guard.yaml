@@ -1,46 +1,40 @@
-# Four pretrained networks with and without a guard, attacked with the template `compare` until the attacks converge.
+# Four pretrained networks with a guard, on the test frames of the experiment `compare`. The attacks on the guards
+# continue until they converge. The experiment `worst` has the unguarded PSMNet.
 #   snakemake --cores all --config experiment=guard
 
+mode: corrected
+
 datasets:
-  driving_stereo:
-    layout: driving_stereo
-    root: data/real_frames/driving_stereo
-    layout_options: {subset: train}
-    sequence: true
-    fit: crop
-    splits: {test: "12:25"}
-  eth3d:
-    layout: eth3d
-    layout_options: {occlusions: noc}
-    image_size: [416, 704]
-    fit: crop
-    splits: {test: ":"}
-  middeval3:
-    layout: middeval3
-    layout_options: {occlusions: noc}
-    image_size: [480, 640]
-    splits: {test: ":"}
+  # The 16 training frames, and 190 pairs without ground truth; reference_results/guard/README.md lists their sources.
+  attack_pairs:
+    layout: pairs
+    root: config/overlays/frames
+    layout_options: {csv: attack_pairs.csv}
+    splits: {train: ":"}
 
 networks:
+  psmnet: null
   raft_small: null
   nvresnet2d: {weights: kitti_raw}
-  psmnet_guarded: {architecture: psmnet, weights: teacher, guard: true}
   anynet_guarded: {architecture: anynet, weights: kitti15, guard: true}
   rtstereonet_guarded: {architecture: rtstereonet, weights: kitti15, guard: true}
   nvresnet2d_guarded: {architecture: nvresnet2d, weights: kitti_raw, guard: true}
+  psmnet_guarded: {architecture: psmnet, weights: teacher, guard: true}
 
 sups:
-  epsilons: [0.02]
-  epsilon_seeds: {0.02: [0, 1, 2]}
+  epsilons: [0.02]  # measured.yaml sets three seeds for this epsilon
   sources:
-    psmnet_guarded: {seeds: [0]}
-    psmnet_guarded_tall: {networks: [psmnet_guarded], sizes: [tall64], transfer: false, seeds: [0]}
-
-evaluation:
-  datasets:
-    driving_stereo: {split: test}
-    eth3d: {split: test}
-    middeval3: {split: test}
-
-studies:
-  corruptions: {datasets: [kitti2015], corruptions: [gaussian_noise, rig_offset_up], sources: []}
+    # Tall tiles include the square ones, and the wide search includes the quick one.
+    each_network: null
+    each_network_stripes: null
+    each_network_scene_stripes: {stripes: wide}
+    nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false, seeds: [0]}
+    # All guards have the same fallback, so the SUP of one is a candidate against the others.
+    anynet_guarded_tall: &converged
+      network: anynet_guarded
+      sizes: [tall64]
+      training: {dataset: attack_pairs, split: train}
+      steps: null
+    rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
+    nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
+    psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0]}

@@ -4,12 +4,15 @@ import copy
 import sys
 from collections import Counter
 
+import numpy as np
 import pytest
 import torch
 import torch.nn.functional as F
 from torch import nn
 
 from supcore import accelerate, from_module, guard, load_pretrained, make_sup
+from supcore.attack.screening import SearchContext
+from supcore.attack.stripe.screening_search import race_stripes
 from supcore.attack.sup.convergence import FIRST_ROUND, Continuation
 from supcore.data.given_pairs import given_pairs
 from supcore.data.synthetic import render_scene
@@ -17,6 +20,7 @@ from supcore.errors import NoGradientError, SupError
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork, build_network, load_weights, save_weights
 from supcore.perturbation import StereoPerturbation
+from supcore.perturbation.compact import Wave
 from supcore.utils.runtime.resume import network_identity
 from tests.toy_network import build_toy
 
@@ -115,6 +119,25 @@ def test_the_continued_attack_also_starts_from_attacks_on_each_network():
     sup = StereoPerturbation((8, 8), (8, 32), 0.0001)
     Continuation([guarded], sup, pairs, pairs, {}, seed=0, most_steps=6 * FIRST_ROUND).run()
     assert calls == {guarded.main: 4 * FIRST_ROUND, guarded.fallback: 5 * FIRST_ROUND}
+
+
+def test_only_a_guard_is_searched_with_soft_stripes():
+    left, right, truth = textured(32, 64, disparity=4)
+    pairs = [given_pairs([(left, right, truth[0])])[0]]
+    shapes = []
+    for network in Told(truth), guard(Told(truth)):
+        waves = race_stripes(SearchContext(network, pairs, 0.02), 0.3, np.random.default_rng(0))
+        shapes.append({wave.is_soft for wave in waves})
+    assert shapes[0] == {False}
+    assert True in shapes[1]
+
+
+def test_a_smooth_wave_is_close_to_a_sine_with_the_signs_of_the_stripes():
+    stripes = Wave(down=0.013, across=0.047, shift=0.3, phase=0.11)
+    smooth = stripes._replace(amplitude=0.6, is_smooth=True).tiles((8, 40), 0.02)
+    assert smooth.sign().equal(stripes.tiles((8, 40), 1.0))
+    sine = 0.012 * torch.sin(2 * torch.pi * (0.047 * torch.arange(40) + 0.11))
+    assert torch.allclose(smooth[0, 0, 0], sine, atol=0.06 * 0.012)
 
 
 def test_acceleration_and_copies_keep_disparities_and_identity():

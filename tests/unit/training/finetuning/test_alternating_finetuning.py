@@ -1,12 +1,16 @@
 """A short training as by `supcore defend` defends."""
 
+from dataclasses import replace
+
 import pytest
+import torch
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
 from supcore.data import StereoDataset, find_pairs
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import stack_pairs
 from supcore.metrics import d1_error
+from supcore.networks.guard import FALLBACK_WEIGHTS
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from tests.configurations import REPOSITORY
 
@@ -43,3 +47,25 @@ def test_a_short_training_halves_the_error_under_a_new_sup(tmp_path):
     defense = AlternatingFinetuning(probability=1.0)
     train_stereo(network, pairs_in("resources/streets"), OPTIONS, checkpoint=tmp_path / "work", extension=defense)
     assert error_under_new_sup(network.eval()) < before / 2
+
+
+def test_attacks_in_every_step_raise_the_loss_and_resume_to_the_same_weights(tmp_path):
+    options = replace(OPTIONS, steps=6, batch=2, checkpoint_every=3)
+
+    def train(name, progress=None, every_step=True):
+        network = load_pretrained("fallback", REPOSITORY / FALLBACK_WEIGHTS)
+        defense = AlternatingFinetuning([0.1], probability=1.0, attacks=0, every_step=every_step)
+        pairs = pairs_in("resources/streets")
+        history = train_stereo(
+            network, pairs, options, checkpoint=tmp_path / name, extension=defense, progress=progress
+        )
+        return network.state_dict(), sum(row["loss"] for row in history)
+
+    def interrupt(step, row):
+        raise KeyboardInterrupt
+
+    weights, loss = train("whole")
+    assert loss > train("stripes", every_step=False)[1]
+    with pytest.raises(KeyboardInterrupt):
+        train("stopped", interrupt)
+    torch.testing.assert_close(train("stopped")[0], weights, rtol=0, atol=0)
