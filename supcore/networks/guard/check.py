@@ -20,16 +20,18 @@ WINDOW = 5  # the side of the neighborhood that decides about a cell, in cells
 BRIGHTNESS_WIDTH = 17  # px; the mean over this width is subtracted, since two cameras differ in brightness
 
 # Gray levels, of 255. A perturbation adds up to `FAINT` levels of texture, so only stronger texture raises the limit.
-LEAST_LIMIT = 2.2  # the mismatch that is accepted on any surface
+LEAST_LIMIT = 2.0  # the mismatch that is accepted on any surface
 FAINT = 5.0
 LIMIT_PER_TEXTURE = 0.3
 STRONG = 9.0  # above this texture, it suffices to fit about as well as the fallback
 ABOUT_AS_WELL = 1.05
 
 # At occlusions and reflections, no disparity fits. They are rare, whereas an attack affects whole regions.
-REGION = (17, 33)  # the height and width of a region, in cells
-MOST_DISPUTED = 0.15  # the fraction of disputed pixels up to which a region keeps the main network's disparities
-DISPUTE = 3.0  # px; the difference between the two networks above which an unconfirmed pixel is disputed
+REGION = (25, 81)  # the height and width of a region, in cells
+MOST_DISPUTED = 0.25  # the fraction of disputed pixels up to which a region keeps the main network's disparities
+# An unconfirmed pixel is disputed if the two networks differ by more than this many pixels. With a larger value, an
+# attack could move the fallback by 2 px and the main network by 4 px, without any dispute.
+DISPUTE = 1.0
 
 SOFTNESS = 0.15  # the change of a margin over which attacks see a decision change
 
@@ -69,7 +71,7 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor) -> Margin
 
     differs = _in_cells(soft_step(((main - fallback).abs() - DISPUTE) / (2 * DISPUTE)))
     disputed = _box(soft_step(-confirmed) * differs, *REGION)
-    kept = torch.maximum(confirmed, (1 - disputed / MOST_DISPUTED) / 2)
+    kept = torch.maximum(confirmed, torch.log(MOST_DISPUTED / disputed) / 2)
     in_pixels = F.interpolate(torch.cat([confirmed, kept], dim=1), scale_factor=CELL, mode="bilinear")
     return Margins(*in_pixels[:, :, : size[0], : size[1]].chunk(2, dim=1))
 
