@@ -166,7 +166,7 @@ def defend(
         efforts = check_efforts(network, size, len(checked), settings.steps)
         check = DefenseCheck(network, training, checked, size, efforts, seed)
         header = origin_header(trained, 0.0) | tuning_header_of(trained, training, used) | {"defense": METHOD}
-        _train(network, training, options, _extension(settings, seed, say), checkpoint, efforts, say)
+        _train(network, training, options, _extension(network, settings, seed, say), checkpoint, efforts, say)
 
         # Choose the blend by its clean error, so that the long attack is spent only on weights that are kept.
         try:
@@ -296,9 +296,12 @@ def _training_options(
     )
 
 
-def _extension(settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
+def _extension(network: StereoNetwork, settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
     """Build the training extension that perturbs the crops. It does not blend the weights, because the check does."""
-    return AlternatingFinetuning(settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say)
+    every_step = isinstance(network, GuardedNetwork)
+    return AlternatingFinetuning(
+        settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say, every_step=every_step
+    )
 
 
 def _check_inputs(
@@ -349,8 +352,11 @@ def _train(
 ) -> None:
     steps = options.length(len(pairs))
 
+    # The closing check is estimated from the pauses. A fallback has none, and trains without its main network.
+    closing_pauses = 0 if extension.every_step else efforts.pauses
+
     def seconds_left(step: int) -> float | None:
-        return extension._time_left.seconds(step, closing_pauses=efforts.pauses)
+        return extension._time_left.seconds(step, closing_pauses)
 
     progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every, time_left=seconds_left)
     has_estimated = False
@@ -364,7 +370,8 @@ def _train(
         progress(step, f"loss {row['loss']:.4f}" if is_urgent else "")
         if is_first_estimate:
             has_estimated = True
-            say("That time includes the attacks during the training, and a closing check of the usual length")
+            closing = "and a closing check of the usual length" if closing_pauses else "but not the closing check"
+            say(f"That time includes the attacks during the training, {closing}")
         if step == steps and seconds:
             say(f"The closing check takes about {tqdm.format_interval(seconds)}")
 

@@ -113,10 +113,6 @@ class AlternatingFinetuning(Finetuning):
         errors = validate(network, self.validation)
         return {"d1_clean": errors["d1"], "epe_clean": errors["epe"]}
 
-    def seconds_left(self, finished: int) -> float | None:
-        """Estimate the time that the running training needs after ``finished`` steps; None before its first pause."""
-        return self._time_left.seconds(finished)
-
     # ---- training data and loss --------------------------------------------------------------------------------------
 
     @contextmanager

@@ -179,7 +179,8 @@ def test_one_onnx_file_gives_the_same_disparities_and_can_be_guarded_again(tmp_p
     left, right, truth = (part.contiguous() for part in textured(70, 150, disparity=20))  # beyond the toy's range
     guarded = guard(build_toy())
     file = tmp_path / "guarded.onnx"
-    torch.onnx.export(guarded, (left, right), file, verbose=False)
+    torch.onnx.export(guarded, (left, right), file, external_data=False, verbose=False)
+    assert list(tmp_path.iterdir()) == [file]
     exported = load_pretrained(str(file), values="0..1", bgr=False, factor=1)
     for pair in (left, right), textured(70, 150, disparity=6, seed=1)[:2]:
         assert (exported.predict(*pair) - guarded.predict(*pair)).abs().quantile(0.99) < 0.01
