@@ -20,7 +20,7 @@ WINDOW = 5  # the side of the neighborhood that decides about a cell, in cells
 BRIGHTNESS_WIDTH = 17  # px; the mean over this width is subtracted, since two cameras differ in brightness
 
 # Gray levels, of 255. A perturbation adds up to `FAINT` levels of texture, so only stronger texture raises the limit.
-LEAST_LIMIT = 2.0  # the mismatch that is accepted on any surface
+LEAST_LIMIT = 1.5  # the mismatch that is accepted on any surface
 FAINT = 5.0
 LIMIT_PER_TEXTURE = 0.3
 STRONG = 9.0  # above this texture, it suffices to fit about as well as the fallback
@@ -28,10 +28,15 @@ ABOUT_AS_WELL = 1.05
 
 # At occlusions and reflections, no disparity fits. They are rare, whereas an attack affects whole regions.
 REGION = (25, 81)  # the height and width of a region, in cells
-MOST_DISPUTED = 0.25  # the fraction of disputed pixels up to which a region keeps the main network's disparities
+MOST_DISPUTED = 0.25  # the disputed fraction of flat cells up to which a region keeps the main network's disparities
 # An unconfirmed pixel is disputed if the two networks differ by more than this many pixels. With a larger value, an
 # attack could move the fallback by 2 px and the main network by 4 px, without any dispute.
 DISPUTE = 1.0
+# Near the edges of objects, occlusions prevent a confirmation, and the fallback is imprecise. Disputes therefore count
+# only on flat surfaces, where the fallback's second difference over `BEND_REACH` cells stays below `MOST_BEND` px.
+BEND_REACH = 2
+MOST_BEND = 0.7
+FEW_FLAT = 0.05  # a region whose fraction of flat cells is far below this value has too little evidence for a dispute
 
 SOFTNESS = 0.15  # the change of a margin over which attacks see a decision change
 
@@ -70,7 +75,8 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor) -> Margin
     confirmed = torch.maximum(fits, torch.minimum(fits_as_well, torch.log(texture / STRONG)))
 
     differs = _in_cells(soft_step(((main - fallback).abs() - DISPUTE) / (2 * DISPUTE)))
-    disputed = _box(soft_step(-confirmed) * differs, *REGION)
+    is_flat = soft_step(torch.log(MOST_BEND / _bend(_in_cells(fallback))))
+    disputed = _box(soft_step(-confirmed) * differs * is_flat, *REGION) / (_box(is_flat, *REGION) + FEW_FLAT)
     kept = torch.maximum(confirmed, torch.log(MOST_DISPUTED / disputed) / 2)
     in_pixels = F.interpolate(torch.cat([confirmed, kept], dim=1), scale_factor=CELL, mode="bilinear")
     return Margins(*in_pixels[:, :, : size[0], : size[1]].chunk(2, dim=1))
@@ -107,6 +113,13 @@ def _mismatch_and_texture(detail: Tensor, right: Tensor, disparity: Tensor) -> t
     # A disparity that points out of the right view must not pass for lack of evidence.
     doubt = 0.02
     return (mismatch + doubt * 4 * LEAST_LIMIT) / (visible + doubt), contrast / (2 * visible + doubt) + 1e-3
+
+
+def _bend(disparity: Tensor) -> Tensor:
+    """Return how far the rows of a map of cells deviate from straight lines around each cell, in pixels; above 0."""
+    padded = F.pad(disparity, (BEND_REACH, BEND_REACH, 0, 0), "replicate")
+    second_difference = 2 * disparity - padded[..., : -2 * BEND_REACH] - padded[..., 2 * BEND_REACH :]
+    return _box(second_difference.abs(), 3, WINDOW) + 1e-3
 
 
 def _in_cells(maps: Tensor) -> Tensor:

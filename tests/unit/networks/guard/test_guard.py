@@ -19,6 +19,7 @@ from supcore.data.synthetic import render_scene
 from supcore.errors import NoGradientError, SupError
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork, build_network, load_weights, save_weights
+from supcore.networks.guard.check import check
 from supcore.perturbation import StereoPerturbation
 from supcore.perturbation.compact import Wave
 from supcore.utils.runtime.resume import network_identity
@@ -74,6 +75,19 @@ def test_faint_stripes_cannot_confirm_their_own_disparity():
     output = guard(Told(truth + 16))(left + stripes[:256], right + stripes[28:])
     assert not output.confirmed.any()
     assert d1_error(output.disparity, truth) < 5
+
+
+def test_small_errors_of_both_networks_in_one_direction_are_disputed():
+    left, right, truth = textured()
+    assert (check(left, right, truth + 4, truth + 2).kept < 0).all()
+
+
+def test_a_coarse_fallback_does_not_overrule_the_edges_of_objects():
+    left, right, truth = textured()
+    blocks = truth + 8 * (torch.arange(256) // 32 % 2)
+    blurred = F.avg_pool2d(blocks, (1, 17), 1, (0, 8), count_include_pad=False)
+    assert (check(left, right, blocks + 2, blurred).kept > 0).all()
+    assert (check(left, right, blocks + 2, truth).kept < 0).all()
 
 
 def test_the_fallback_follows_a_range_far_beyond_its_training():
