@@ -147,10 +147,10 @@ def test_only_a_guard_is_searched_with_soft_stripes():
 
 
 def test_a_smooth_wave_is_close_to_a_sine_with_the_signs_of_the_stripes():
-    stripes = Wave(down=0.013, across=0.047, shift=0.3, phase=0.11)
+    stripes = Wave(down=0.013, across=0.047, shift=0.3, phase=0.1105)
     smooth = stripes._replace(amplitude=0.6, is_smooth=True).tiles((8, 40), 0.02)
     assert smooth.sign().equal(stripes.tiles((8, 40), 1.0))
-    sine = 0.012 * torch.sin(2 * torch.pi * (0.047 * torch.arange(40) + 0.11))
+    sine = 0.012 * torch.sin(2 * torch.pi * (0.047 * torch.arange(40) + 0.1105))
     assert torch.allclose(smooth[0, 0, 0], sine, atol=0.06 * 0.012)
 
 
