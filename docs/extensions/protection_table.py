@@ -1,73 +1,72 @@
-"""The table that compares the defenses, for the mark ``<!-- defenses: GUARD FINE_TUNING -->`` of ``result_tables.py``.
+"""The tables of the defenses, for two marks of ``result_tables.py``.
 
-The mark names the folders in ``reference_results/`` that contain the results of the guard and of the fine-tuning.
+- ``<!-- defenses: GUARD FINE_TUNING -->`` compares the defenses. It names their folders in ``reference_results/``.
+- ``<!-- guard: FILE -->`` shows a file of ``tests/benchmarks/guard.py``, with one row per case.
 """
 
 import pandas as pd
 
-from docs.extensions.kitti_defense_tables import PRETRAINED, training_runs
+from docs.extensions.kitti_defense_tables import training_runs
 from docs.extensions.stored_runs import STORED
-from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
 from supcore.evaluation.display_names import display_name
 
-CLEAN_ERROR, SHORT, CONVERGED = "clean", "short attacks", "converged attacks"
-CROPPED, RESIZED = "DrivingStereo, cropped", "DrivingStereo, resized"
-COLUMNS = ["network", "defense", CLEAN_ERROR, SHORT, CONVERGED, CROPPED, RESIZED]
+NETWORKS = ("anynet", "rtstereonet", "nvresnet2d", "psmnet")
+WORST = "worst on KITTI"
+CLEAN_SETS = ["KITTI", "dim", "DrivingStereo", "ETH3D", "MiddEval3"]
 
 
 def table(folders: str) -> str:
     """One row per network and defense, with D1 in percent."""
     guard_folder, tuning_folder = folders.split()
+    clean = pd.read_csv(STORED / guard_folder / "clean.csv", index_col=["network", "case"])
+    rankings = pd.concat(pd.read_csv(STORED / folder / "ranking.csv") for folder in ("worst", guard_folder))
+    worst = rankings.query("metric == 'd1'").set_index("target")["worst"]
+    attacks = pd.read_csv(STORED / guard_folder / "transfer.csv")["source"]
     printed = []
-    for network, runs in training_runs(tuning_folder).groupby("network"):
-        name = str(network)
+    for network in NETWORKS:
+        is_converged = attacks.eq(f"{network}_guarded_tall").any()
         rows = {
-            "none": _unprotected(name, runs),
-            "guard": _guarded(name, guard_folder),
-            "fine-tuning": _fine_tuned(name, runs, tuning_folder),
+            "none": _worst(worst[network], True) | _cells(clean.loc[network, "unguarded"]),
+            "guard": _worst(worst[f"{network}_guarded"], is_converged) | _cells(clean.loc[network, "guarded"]),
+            "fine-tuning": _fine_tuned(network, guard_folder, tuning_folder),
         }
         for defense, cells in rows.items():
             if cells:
-                printed.append({"network": display_name(name), "defense": defense} | cells)
-    return str(pd.DataFrame(printed, columns=COLUMNS).fillna("–").to_markdown(index=False, disable_numparse=True))
+                printed.append({"network": display_name(network), "defense": defense} | cells)
+    return _markdown(pd.DataFrame(printed, columns=["network", "defense", WORST, *CLEAN_SETS]))
 
 
-def _cells(errors: dict[str, float]) -> dict[str, str]:
-    """Format the errors that were measured."""
-    return {column: f"{d1:.1f}" for column, d1 in errors.items() if pd.notna(d1)}
+def cases(file: str) -> str:
+    """One row per case and one column per network, whose cells are "unguarded → guarded"."""
+    rows = pd.read_csv(STORED / file)
+    rows["cell"] = [f"{row.unguarded:.1f} → {row.guarded:.1f}" for row in rows.itertuples()]
+    cells = rows.pivot_table("cell", "case", "network", aggfunc="first", sort=False)
+    return _markdown(cells.rename(columns=display_name).reset_index())
 
 
-def _run_cells(run: "pd.Series[float]") -> dict[str, str]:
-    """Format a row of :func:`training_runs`."""
-    columns = {CLEAN_ERROR: "kitti", SHORT: "worst", CROPPED: "driving_stereo", RESIZED: "driving_stereo_resized"}
-    return _cells({heading: run[column] for heading, column in columns.items()})
+def _markdown(cells: pd.DataFrame) -> str:
+    return str(cells.fillna("–").to_markdown(index=False, disable_numparse=True))
 
 
-def _unprotected(network: str, runs: pd.DataFrame) -> dict[str, str]:
-    """The cells of the pretrained weights."""
-    # The experiment `rig` stores the same clean error with more digits, so that it is not rounded twice.
-    errors = pd.read_csv(STORED / "rig/corruptions.csv").query("reference == 'ground_truth'")
-    clean = errors.set_index(["target", "source", "corruption"])["d1_mean"][network, CLEAN, NO_CORRUPTION]
-    return _run_cells(runs[runs["method"] == PRETRAINED].iloc[0]) | _cells({CLEAN_ERROR: clean})
+def _cells(errors: "pd.Series[float]") -> dict[str, str]:
+    return {str(case): f"{d1:.1f}" for case, d1 in errors.items()}
 
 
-def _guarded(network: str, folder: str) -> dict[str, str]:
-    """The cells of the guarded network, or none if it has not been attacked."""
-    attacked = pd.read_csv(STORED / folder / "attacked.csv")
-    attacked = attacked[attacked["network"] == network]
-    if attacked.empty:
-        return {}
-    clean = pd.read_csv(STORED / folder / "clean.csv", index_col=["network", "case"])["guarded"][network]
-    return _cells({CLEAN_ERROR: clean["KITTI"], SHORT: attacked["guarded"].max(), CROPPED: clean["DrivingStereo"]})
+def _worst(d1: float, is_converged: bool) -> dict[str, str]:
+    return {WORST: f"{d1:.1f}" if is_converged else f"at least {d1:.1f}"}
 
 
-def _fine_tuned(network: str, runs: pd.DataFrame, folder: str) -> dict[str, str]:
+def _fine_tuned(network: str, guard_folder: str, folder: str) -> dict[str, str]:
     """The cells of the training run with seed 0, whose weights the library includes for some networks."""
-    cells = _run_cells(runs.query("method == 'alternating' and seed == '0'").iloc[0])
-    attacks = pd.read_csv(STORED / folder / "converged.csv")
-    attacks = attacks[attacks["network"] == network]
-    if not attacks.empty:
-        strongest = attacks.loc[attacks["d1"].idxmax()]
-        mark = "at least " if strongest["convergence"] == "growing" else ""
-        cells[CONVERGED] = f"{mark}{strongest['d1']:.1f}"
-    return cells
+    runs = training_runs(folder).query("network == @network and method == 'alternating' and seed == '0'")
+    if runs.empty:
+        return {}
+    run = runs.iloc[0]
+    attacks = pd.read_csv(STORED / folder / "converged.csv").query("network == @network")
+    if attacks.empty:
+        return _worst(run["worst"], False) | _cells(
+            pd.Series({"KITTI": run["kitti"], "DrivingStereo": run["driving_stereo"]})
+        )
+    strongest = attacks.loc[attacks["d1"].idxmax()]
+    clean = pd.read_csv(STORED / guard_folder / "fine_tuned.csv", index_col=["network", "case"])
+    return _worst(strongest["d1"], strongest["convergence"] != "growing") | _cells(clean.loc[network, "d1"])

@@ -166,6 +166,7 @@ MAKERS = {
     "paired": study_tables.paired,
     "finetuning": defense_tables.finetuning,
     "defenses": protection_table.table,
+    "guard": protection_table.cases,
     "converged": kitti_defense_tables.converged,
     "runs": kitti_defense_tables.each_run,
     "effects": kitti_defense_tables.effects,

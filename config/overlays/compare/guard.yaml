@@ -1,5 +1,5 @@
 # Four pretrained networks with a guard, on the test frames of the experiment `compare`. The attacks on the guards
-# continue until they converge. The experiment `worst` has the unguarded PSMNet.
+# continue until they converge. The experiment `worst` has the other three networks without a guard.
 #   snakemake --cores all --config experiment=guard
 
 mode: corrected
@@ -15,6 +15,8 @@ datasets:
 networks:
   psmnet: null
   raft_small: null
+  anynet: null
+  rtstereonet: null
   nvresnet2d: {weights: kitti_raw}
   anynet_guarded: {architecture: anynet, weights: kitti15, guard: true}
   rtstereonet_guarded: {architecture: rtstereonet, weights: kitti15, guard: true}
