@@ -18,6 +18,7 @@ import time
 from pathlib import Path
 from statistics import fmean, median
 
+import numpy as np
 import pandas as pd
 import torch
 
@@ -53,7 +54,9 @@ CHANGES = {
     "offset": lambda left, right, truth: (left, torch.cat([right[:, :, :1], right[:, :, :-1]], dim=2), truth),
     "border": border,
 }
-SETS = [*CHANGES, "DrivingStereo", "ETH3D", "MiddEval3"]
+# Windows of DrivingStereo at its original resolution: that of the experiment `defense_kitti`, and the upper left one.
+WINDOWS = {"DrivingStereo": np.s_[..., 130:386, 120:760], "foliage": np.s_[..., :256, :640]}
+SETS = [*CHANGES, *WINDOWS, "ETH3D", "MiddEval3"]
 
 
 def pairs_of(name, data, is_test=True):
@@ -65,17 +68,14 @@ def pairs_of(name, data, is_test=True):
             if truth.any():
                 yield *((255 * view).round() / 255 for view in views), truth
         return
-    if name == "DrivingStereo":
-        rows = index_pairs(
-            "driving_stereo", data / "driving_stereo", "12:25" if is_test else ":12", subset="train"
-        ).rows
-        pairs = StereoDataset([StereoSample(**row | {"fit": "crop"}) for row in rows], SIZE)
+    if name in WINDOWS:
+        split = "12:25" if is_test else ":12"
+        rows = index_pairs("driving_stereo", data / "driving_stereo", split, subset="train").rows
     else:
         occlusions = "noc" if name == "MiddEval3" else "all"
         rows = index_pairs(name.lower(), data / name.lower(), ":", occlusions=occlusions).rows
-        pairs = StereoDataset([StereoSample(**row) for row in rows], None)
-    for pair in pairs:
-        yield *pair.views(), pair.disparity[None]
+    for pair in StereoDataset([StereoSample(**row) for row in rows], None):
+        yield [part[WINDOWS.get(name, ...)].contiguous() for part in (*pair.views(), pair.disparity[None])]
 
 
 def clean(name, network, arguments):
