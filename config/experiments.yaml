@@ -22,9 +22,9 @@ worst:
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
 guard:
-  about: Four pretrained networks with and without a guard; not stored
-  data: KITTI 2015, DrivingStereo
-  time: not measured
+  about: Four pretrained networks with a guard, under attacks that know it
+  data: KITTI 2015, 190 further KITTI pairs
+  time: 1 hour
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 

@@ -24,13 +24,14 @@ networks:
   psmnet_guarded: {architecture: psmnet, weights: teacher, guard: true}
 
 sups:
-  epsilons: [0.02]  # measured.yaml sets three seeds for this epsilon
+  epsilons: [0.02]
+  epsilon_seeds: null  # one seed, as in the template
   sources:
     # Tall tiles include the square ones, and the wide search includes the quick one.
     each_network: null
     each_network_stripes: null
-    each_network_scene_stripes: {stripes: wide}
-    nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false, seeds: [0]}
+    each_network_tall: null
+    nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false}
     # All guards have the same fallback, so the SUP of one is a candidate against the others.
     anynet_guarded_tall: &converged
       network: anynet_guarded
@@ -38,5 +39,6 @@ sups:
       training: {dataset: attack_pairs, split: train}
       steps: null
     rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
-    nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
-    psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0]}
+    # These two take hours on a CPU, and are not part of the stored results.
+    # nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
+    # psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded}
