@@ -170,10 +170,19 @@ class DefenseCheck:
             )
         tuned = deepcopy(self._trained.state_dict())
         fallbacks = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
+
+        def error_with(share: float) -> float:
+            mixed = mixed_weights(tuned, self._original, share, present_share=present_share)
+            self._trained.load_state_dict(tuned if share == present_share else mixed)
+            return self._clean_error()
+
+        # `supcore defend --finished` can lower the fraction later, without pairs to check it on.
+        for share in (0.0, *fallbacks):
+            if share < least_share and error_with(share) > self.limit:
+                header["failed_share"] = share
+
         for share in [least_share, *(share for share in fallbacks if share > least_share)]:
-            if share != present_share:
-                self._trained.load_state_dict(mixed_weights(tuned, self._original, share, present_share=present_share))
-            error = self._clean_error()
+            error = error_with(share)
             if error <= self.limit:
                 header["original_share"] = share
                 return share

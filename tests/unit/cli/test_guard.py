@@ -20,8 +20,10 @@ def test_the_guard_lowers_the_error_under_a_sup_of_the_unguarded_network(tmp_pat
     for guard in (), ("--guard",):
         printed = supcore("evaluate", *DEMO, *guard, *PAIRS, *TRUTH, "--sup", sup, "-o", tmp_path / "errors.csv")
         assert ("guarded" in printed.splitlines()[0]) == bool(guard)
-        errors[guard] = pd.read_csv(tmp_path / "errors.csv").query("reference == 'ground_truth'")["d1"].max()
-    assert errors["--guard",] < errors[()] / 2
+        rows = pd.read_csv(tmp_path / "errors.csv").query("reference == 'ground_truth'")
+        errors[guard] = rows.groupby("image")["d1"].max()
+    assert (errors["--guard",] < errors[()]).all()
+    assert errors["--guard",].mean() < errors[()].mean() / 2
 
 
 def test_a_sup_records_the_guard(tmp_path):

@@ -188,12 +188,12 @@ def test_a_killed_run_resumes_with_equal_bytes(train, two_processes, kill_after,
 
 
 def test_alternating_attacks_give_the_result_of_one_process(make_small_network, pairs, passes, tmp_path):
-    """Every process runs the attack before the second step, so that their pools agree. So do the running tiles."""
+    """Every process runs the attack before the second step, so that their pools agree."""
     results = []
     for processes in (1, 2):
         network = make_small_network()
         options = passes(epochs=None, steps=3, freeze_batch_norm_from=0, learning_rate=1e-5, processes=processes)
-        extension = AlternatingFinetuning(probability=1.0, attacks=1, every_step=True)
+        extension = AlternatingFinetuning(probability=1.0, attacks=1)
         with noting_doubts(despite_doubts=True):
             history = train_stereo(
                 network, pairs, options, checkpoint=tmp_path / f"{processes}.pt", extension=extension

@@ -269,3 +269,12 @@ def test_without_ground_truth_it_saves_the_first_blend_that_passes_its_check(tmp
     assert header["original_share"] > header["failed_share"] == max(map(float, failed))
     assert f"{header['original_share']:g} (result)" in said
     assert "Attacking the blend with --original-share 0\n" not in said
+
+
+@pytest.mark.promise
+def test_a_chosen_blend_cannot_be_lowered_to_one_that_fails_the_check(tmp_path):
+    chosen = tmp_path / "chosen.safetensors"
+    harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
+    run("defend", *DEMO, *PAIRS, *harmful, "--original-share", 0.99, "-o", chosen)
+    line = refused("defend", *DEMO, "--finished", chosen, "--original-share", 0, "-o", tmp_path / "raw.safetensors")
+    assert "failed the check up to an original share of" in line
