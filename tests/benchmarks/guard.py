@@ -30,7 +30,7 @@ from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
 from supcore.metrics import d1_error
 from supcore.workflow.jobs.malloc_settings import keep_freed_memory
-from tests.benchmarks.converged_attacks import EPSILON, SIZE, TILE, read_pairs
+from tests.benchmarks.converged_attacks import EPSILON, TILE, read_pairs
 
 FOLDER = STORED / "guard"
 PRETRAINED = {"anynet": "kitti15", "rtstereonet": "kitti15", "nvresnet2d": "kitti_raw", "psmnet": "teacher"}

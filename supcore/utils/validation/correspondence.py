@@ -73,7 +73,8 @@ def fit_of(left: Image, right: Image, disparity: Map) -> Fit | None:
     chosen = np.random.default_rng(0).permutation(len(rows))[:4000]
     pixels = _Pixels(left_texture, right_texture, rows[chosen], columns[chosen])
     values = disparity[pixels.rows, pixels.columns].astype(np.float64)
-    as_it_is = pixels.mismatch(shrinking * values)
+    # Near objects can have most of their matches outside the right view. Guessed readings must not.
+    as_it_is = pixels.mismatch(shrinking * values, least_inside=_FEWEST_PIXELS)
     bound = min(_CLEAR_FIT, _CLEARLY_BETTER * as_it_is)
 
     # Try alternative interpretations of the map. The best one is accepted if its mismatch is below `bound`.
@@ -99,10 +100,10 @@ class _Pixels:
     rows: NDArray[np.intp]
     columns: NDArray[np.intp]
 
-    def mismatch(self, disparities: NDArray[np.float64]) -> float:
-        """Compute the mismatch, as defined in :class:`Fit`, of N disparities in pixels."""
-        beside = self._differences(disparities + np.array([[-5], [5]]), disparities).mean()
-        difference = self._differences(disparities[None], disparities)[0]
+    def mismatch(self, disparities: NDArray[np.float64], least_inside: float = np.inf) -> float:
+        """Compute the mismatch, as defined in :class:`Fit`, of N disparities in pixels; see :meth:`_differences`."""
+        beside = self._differences(disparities + np.array([[-5], [5]]), disparities, least_inside).mean()
+        difference = self._differences(disparities[None], disparities, least_inside)[0]
         return float(difference / beside) if 0 < beside < np.inf else 1.0
 
     def best_factor(self, values: NDArray[np.float64]) -> tuple[float, float]:
@@ -124,12 +125,15 @@ class _Pixels:
             return 1.0, 1.0
         return float(median / size), self.mismatch(median * shape)
 
-    def _differences(self, tried: NDArray[np.float64], deciding: NDArray[np.float64]) -> NDArray[np.float64]:
+    def _differences(
+        self, tried: NDArray[np.float64], deciding: NDArray[np.float64], least_inside: float = np.inf
+    ) -> NDArray[np.float64]:
         """Return the mean texture difference for each of K maps; infinite if most matches lie outside the image.
 
         Args:
             tried: K×N disparities to evaluate.
             deciding: N or K×N disparities. A pixel is included only if they map it inside the other view.
+            least_inside: a number of such pixels that suffices, even if it is less than half of them.
         """
         last = self.texture.shape[1] - 1
         inside = np.abs(self.columns - deciding - last / 2) <= last / 2
@@ -138,7 +142,7 @@ class _Pixels:
         matched = cv2.remap(self.other_texture, matches, rows, cv2.INTER_LINEAR)
         sums = (np.abs(self.texture[self.rows, self.columns] - matched) * inside).sum(-1)
         counts = inside.sum(-1)
-        return np.where(2 * counts >= len(self.rows), sums / np.maximum(counts, 1), np.inf)
+        return np.where(counts >= min(len(self.rows) / 2, least_inside), sums / np.maximum(counts, 1), np.inf)
 
 
 def shows_something(image: Image) -> bool:
