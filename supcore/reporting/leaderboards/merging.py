@@ -70,19 +70,23 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[BenchmarkResult]:
 
 
 def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -> None:
-    """Append a distinguishing suffix, in place, to networks that share a name but differ in weights or options."""
-    namesakes: dict[tuple[str, str], list[tuple[str, BenchmarkResult]]] = {}
+    """Append a distinguishing suffix, in place, to guarded networks, and to namesakes with other weights or options."""
+    namesakes: dict[tuple[str, str, bool], list[tuple[str, BenchmarkResult]]] = {}
     for path, rows in rows_by_file.items():
         for row in rows:
-            namesakes.setdefault((row["dataset"], row["target"]), []).append((path, row))
+            shows_guard = "guard" in row and not row["target"].endswith(("guarded", "guarded)"))
+            namesakes.setdefault((row["dataset"], row["target"], shows_guard), []).append((path, row))
 
-    for results in namesakes.values():
+    for (*_, shows_guard), results in namesakes.items():
         _, first = results[0]
-        if all(is_same_network(first, row) for _, row in results):
-            continue
+        are_same = all(is_same_network(first, row) for _, row in results)
         weights = [str(row.get("weights") or "no weights") for _, row in results]
-        for (_, row), name, addition in zip(results, weights, _differences(results), strict=True):
-            row["target"] += f" ({name if weights.count(name) == 1 else addition})"
+        for (_, row), name, difference in zip(results, weights, _differences(results), strict=True):
+            additions = [] if are_same else [name if weights.count(name) == 1 else difference]
+            if shows_guard:
+                additions.append("guarded")
+            if additions:
+                row["target"] += f" ({', '.join(additions)})"
 
 
 def _differences(results: Sequence[tuple[str, BenchmarkResult]]) -> list[str]:

@@ -36,7 +36,7 @@ _LONGEST_NAME = 24  # the maximum number of characters per line of a network's n
 
 @styled
 def bars_from_clean_to_worst(rows: Sequence[BenchmarkResult], width: float = 5.6) -> Figure:
-    """Draw one bar per network, most robust first. Networks with custom weights are placed below their original.
+    """Draw one bar per network, most robust first. Guarded and retrained networks are placed below their original.
 
     Args:
         rows: benchmark results on the same stereo pairs. Every row must have a clean error.
@@ -147,7 +147,7 @@ def _with_originals(rows: Sequence[BenchmarkResult]) -> list[tuple[BenchmarkResu
     below: dict[str, list[BenchmarkResult]] = {}
     originals = []
     for row, name in zip(by_error, names, strict=True):
-        without_weights = name_without_weights(row)
+        without_weights = name_without_weights(row).removesuffix(", guarded")
         if name != without_weights and names.count(without_weights) == 1:
             below.setdefault(without_weights, []).append(row)
         else:

@@ -106,7 +106,8 @@ def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs
     for row in rows:
         assert row["conditions"]["benchmark"] in SAME_TEST
         assert (row["seed"], row["effort"]) == (0, 1)
-        assert benchmark_tables.initializations_cell(row["checks"]) != "yes", "the manual says that no row has them"
+        has_initializations = benchmark_tables.initializations_cell(row["checks"]) == "yes"
+        assert not has_initializations or "convergence" in row, "the manual says that no row of protocol 3 has them"
         assert findings(row["warnings"]) == findings(checks.warnings_of(row["checks"]))
         assert " /" not in row["command"], "run the command without --root, so that it works on any machine"
         for point in (row, *row.get("curve", [])):

@@ -10,4 +10,5 @@ ROWS = SHIPPED / "reference_results/benchmark/rows"
 def current_row(name):
     """Without `worst_as_newcomer_ci`, so that the row is ranked by whichever `worst` a test gives it."""
     row = read_json(ROWS / f"{name}.json")
+    row.pop("worst_as_newcomer_ci", None)
     return row | {"conditions": row["conditions"] | {"benchmark": VERSION}, "convergence": "decided"}

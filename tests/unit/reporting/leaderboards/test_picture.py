@@ -16,11 +16,15 @@ TUNED = ANYNET | {"weights": "defended_kitti", "weights_hash": "other", "worst":
 LONG = ANYNET | {"target": f"{3 * 'a_folder_with_a_long_name_'}/$x_1$.onnx", "weights": None}
 
 
+def test_a_guarded_row_says_so_and_leaves_the_name_of_the_unguarded_one_alone():
+    assert {"anynet", "anynet (guarded)"} <= {row["target"] for row in ROWS}
+
+
 def test_a_bar_goes_from_the_clean_error_along_the_curve_and_a_defense_stands_under_its_original():
     (axes,) = bars_from_clean_to_worst([*ROWS, TUNED]).axes
     names = [label.get_text() for label in axes.get_yticklabels()]
-    place = names.index("AnyNet †")
-    assert names[place + 1] == "↳ defended_kitti †"
+    place = names.index("AnyNet")
+    assert names[place + 1 : place + 3] == ["↳ defended_kitti", "↳ guarded"]
     parts = [bar.get_bbox() for bar in axes.patches if round(bar.get_center()[1]) == place]
     assert [parts[0].x0, *(part.x1 for part in parts)] == pytest.approx(
         [ANYNET["clean"], *(point["worst"] for point in ANYNET["curve"])]

@@ -70,13 +70,15 @@ def test_an_inconclusive_row_has_no_rank_and_says_why(changes, reason, merged):
 
 
 def test_a_stored_row_of_protocol_3_has_no_rank_until_it_is_measured_again(merged):
-    stored = [ROWS / "open_data-anynet.json", ROWS / "open_data-nvtiny.json"]
-    rows = merged(result("new", 99), stored=stored)
-    assert ranks(rows) == [("new", 1), ("nvtiny", None), ("anynet", None)]
+    stored = [ROWS / "kitti2015-anynet.json", ROWS / "kitti2015-nvtiny.json"]
+    again = current_row("kitti2015-anynet")
+    new = again | {"target": "new", "weights_hash": "new", "worst": 99}
+    rows = merged(new, stored=stored)
+    assert ranks(rows) == [("new", 1), ("anynet", None), ("nvtiny", None)]
     assert "Rows of protocol 3" in to_text(rows)
-    assert ranks(merged(ANYNET, stored=stored)) == [("anynet", 1), ("nvtiny", None)]
-    with pytest.raises(SupError, match="pairs: others and open data 1"):
-        merged(result("new", 99, conditions=ANYNET["conditions"] | {"pairs": "others"}), stored=stored)
+    assert ranks(merged(again, stored=stored)) == [("anynet", 1), ("nvtiny", None)]
+    with pytest.raises(SupError, match=f"pairs: others and {again['conditions']['pairs']}"):
+        merged(new | {"conditions": again["conditions"] | {"pairs": "others"}}, stored=stored)
 
 
 def test_without_ground_truth_the_page_states_how_much_the_clean_predictions_differ(merged):
