@@ -11,4 +11,5 @@ def current_row(name):
     """Without `worst_as_newcomer_ci`, so that the row is ranked by whichever `worst` a test gives it."""
     row = read_json(ROWS / f"{name}.json")
     row.pop("worst_as_newcomer_ci", None)
+    row.pop("scene_stripes", None)  # so that rows of both stored protocols have the same columns
     return row | {"conditions": row["conditions"] | {"benchmark": VERSION}, "convergence": "decided"}
