@@ -35,6 +35,9 @@ with job(snakemake) as running:
 
     # Compute the table from the per-image errors.
     study = make_study(snakemake.wildcards.study, params.study)
+    if isinstance(study, Ranking):  # its ranks depend on whether the attacks have converged
+        of_transfer = settings_of_table(files.reads[0])
+        study.settings = {**study.settings, "recorded": of_transfer.get("recorded", {})}
     published = published_numbers(snakemake)
     other_tables = read_tables(snakemake)
     table = study.table(files.records, other_tables, published, params.seed)
@@ -59,7 +62,6 @@ with job(snakemake) as running:
         folders = params.places["shared"]
         running.settings["recorded"] = recorded_facts(table, study.settings.get("methods", {}), files.records, folders)
     elif isinstance(study, Ranking):
-        of_transfer = settings_of_table(files.reads[0])
         running.settings |= {key: of_transfer[key] for key in ("recorded", "warnings") if key in of_transfer}
     if "recorded" in running.settings:
         study.settings = {**study.settings, "recorded": running.settings["recorded"]}

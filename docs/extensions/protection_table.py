@@ -20,14 +20,13 @@ def table(folders: str) -> str:
     guard_folder, tuning_folder = folders.split()
     clean = pd.read_csv(STORED / guard_folder / "clean.csv", index_col=["network", "case"])
     rankings = pd.concat(pd.read_csv(STORED / folder / "ranking.csv") for folder in ("worst", guard_folder))
-    worst = rankings.query("metric == 'd1'").set_index("target")["worst"]
-    attacks = pd.read_csv(STORED / guard_folder / "transfer.csv")["source"]
+    ranked = rankings.query("metric == 'd1'").set_index("target")
+    worst = {target: _worst(row["worst"], pd.isna(row["mark"])) for target, row in ranked.iterrows()}
     printed = []
     for network in NETWORKS:
-        is_converged = attacks.eq(f"{network}_guarded_tall").any()
         rows = {
-            "none": _worst(worst[network], True) | _cells(clean.loc[network, "unguarded"]),
-            "guard": _worst(worst[f"{network}_guarded"], is_converged) | _cells(clean.loc[network, "guarded"]),
+            "none": worst[network] | _cells(clean.loc[network, "unguarded"]),
+            "guard": worst[f"{network}_guarded"] | _cells(clean.loc[network, "guarded"]),
             "fine-tuning": _fine_tuned(network, guard_folder, tuning_folder),
         }
         for defense, cells in rows.items():

@@ -8,6 +8,7 @@ from scipy import stats
 from docs.extensions import claim_table, paper_tables, stripe_tables
 from docs.extensions.stored_runs import EXPERIMENTS, REPOSITORY, RUNS, STORED, plan_of
 from supcore.reporting.reproduction.published import KEY
+from supcore.utils.files.tensors import read_tensors
 from supcore.workflow.planning.paper import miniatures
 
 
@@ -84,6 +85,7 @@ def test_every_experiment_makes_files_that_are_stored():
 OTHER_RESULTS = {
     "compare",
     "worst",
+    "guard",
     "defense_kitti",
     "paper_psmnet",
     "paper_psmnet_longer",
@@ -104,6 +106,13 @@ def test_an_experiment_has_the_networks_and_sups_of_its_stored_table(folder):
         planned_sups = pd.DataFrame(plan.all_sups).astype({"epsilon": float, "seed": int})
         stored_sups = stored.query("source not in ('none', 'noise')")
         assert set(stored_sups.groupby(key).groups) == set(planned_sups.groupby(key).groups)
+
+
+def test_the_stored_ranking_of_the_guards_has_ranks_only_for_converged_attacks():
+    ranking = pd.read_csv(STORED / "guard/ranking.csv").query("metric == 'd1'").set_index("target")
+    for file in STORED.glob("guard/run/sups/*_guarded_tall/*/*/seed0/sup.safetensors"):
+        is_converged = read_tensors(file, only_header=True)[1]["convergence"] == "converged"
+        assert pd.notna(ranking["rank"][file.parts[-5].removesuffix("_tall")]) == is_converged
 
 
 def test_the_reported_stripes_have_the_period_that_kitti_raw_has_chosen():
