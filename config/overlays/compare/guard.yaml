@@ -8,7 +8,7 @@ datasets:
   # The 16 training frames, and 190 pairs without ground truth; reference_results/guard/README.md lists their sources.
   attack_pairs:
     layout: pairs
-    root: config/overlays/frames
+    root: data/real_frames  # copy config/overlays/frames/attack_pairs.csv into this folder
     layout_options: {csv: attack_pairs.csv}
     splits: {train: ":"}
 
