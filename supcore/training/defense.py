@@ -3,7 +3,7 @@
 import logging
 import math
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -145,7 +145,9 @@ def defend(
     if rejected is None and checkpoint is not None:
         rejected = f"{checkpoint}.rejected.safetensors"
 
-    with reserved(checkpoint) as checkpoint, evaluation_mode(network), borrowed(trained, derived_seed(seed, "defend")):
+    # `evaluation_mode` undoes all changes of a module that has its own `train()`, so it must not cover a trained one.
+    guard_mode = nullcontext() if trained is network else evaluation_mode(network)
+    with reserved(checkpoint) as checkpoint, guard_mode, borrowed(trained, derived_seed(seed, "defend")):
         check_precision(trained, (torch.float16, torch.bfloat16))
 
         # Split the pairs, and complete the settings.

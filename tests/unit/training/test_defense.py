@@ -162,8 +162,10 @@ def test_a_model_that_cannot_be_trained_is_refused_and_unchanged(items, build, m
 def test_a_frozen_adapter_and_an_unused_weight_are_accepted_and_the_adapter_is_unmerged_again(items):
     model = WithAdapter()
     model.adapter.requires_grad_(False)
+    before = {name: weight.detach().clone() for name, weight in model.named_parameters() if weight.requires_grad}
     defend(wrapped(model), items, read=read, steps=1)
     assert (model.training, float(model.gain)) == (True, 1)
+    assert any(not model.get_parameter(name).equal(weight) for name, weight in before.items())
 
 
 def test_the_time_left_includes_the_pauses_and_is_unknown_before_the_first():
