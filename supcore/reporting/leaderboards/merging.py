@@ -82,7 +82,9 @@ def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -
         are_same = all(is_same_network(first, row) for _, row in results)
         weights = [str(row.get("weights") or "no weights") for _, row in results]
         for (_, row), name, difference in zip(results, weights, _differences(results), strict=True):
-            additions = [] if are_same else [name if weights.count(name) == 1 else difference]
+            additions = []
+            if not are_same:
+                additions.append(name if weights.count(name) == 1 else difference)
             if shows_guard:
                 additions.append("guarded")
             if additions:
