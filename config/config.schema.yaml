@@ -240,6 +240,7 @@ properties:
             momentum: {$ref: "#/properties/sups/properties/momentum"}
             batch: {$ref: "#/properties/sups/properties/batch"}
             steps: {$ref: "#/properties/sups/properties/steps"}
+            continued_steps: {$ref: "#/properties/sups/properties/continued_steps"}
             further_steps: {$ref: "#/properties/sups/properties/further_steps"}
             store_clean: {$ref: "#/properties/sups/properties/store_clean"}
             checkpoint_every: {$ref: "#/properties/sups/properties/checkpoint_every"}
@@ -314,6 +315,13 @@ properties:
         minimum: 1
         maximum: 10000000
         default: null
+      continued_steps:
+        description: >-
+          Limit on the steps that continue an attack. The default is 18500. If the limit ends the attack, its error is
+          not ranked.
+        type: [integer, "null"]
+        minimum: 64
+        maximum: 10000000
       further_steps:
         description: If set, the SUPs of later epsilons start from those of the first epsilon, and take this many steps.
         type: [integer, "null"]

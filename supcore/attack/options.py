@@ -109,6 +109,8 @@ class SupOptions:
         target: the target of a targeted SUP; adds ``target_success`` to the history. None is untargeted.
         workers: the number of threads that decode images in advance; 0 disables prefetching.
         crop_size: (h, w) of the random crops used in each step. None uses whole pairs, as validation always does.
+        continued_steps: the limit on the steps that continue ``multistart``. If the limit ends the attack, its error is
+            only a lower bound.
     """
 
     alpha: float | None = None
@@ -123,10 +125,12 @@ class SupOptions:
     target: Goal | None = None
     workers: int = 0
     crop_size: tuple[int, int] | None = None
+    continued_steps: int = MOST_FURTHER_STEPS
 
     def __post_init__(self) -> None:
         make_fields_plain(self)
         check_limit("steps", self.steps, MOST_STEPS)
+        check_limit("continued_steps", self.continued_steps, MOST_STEPS)
         check_limit("batch", self.batch, LARGEST_BATCH)
         check_limit("crop_size", self.crop_size, LONGEST_SIDE)
 

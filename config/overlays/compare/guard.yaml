@@ -25,13 +25,12 @@ networks:
 
 sups:
   epsilons: [0.02]
-  epsilon_seeds: null  # one seed, as in the template
   sources:
     # Tall tiles include the square ones, and the wide search includes the quick one.
     each_network: null
     each_network_stripes: null
     each_network_tall: null
-    nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false}
+    nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false, seeds: [0]}
     # All guards have the same fallback, so the SUP of one is a candidate against the others.
     anynet_guarded_tall: &converged
       network: anynet_guarded
@@ -39,6 +38,6 @@ sups:
       training: {dataset: attack_pairs, split: train}
       steps: null
     rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
-    # These two take hours on a CPU, and are not part of the stored results.
-    # nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
-    # psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded}
+    nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
+    # A step on PSMNet takes 15 times as long as one on AnyNet. With a GPU, remove the last two keys.
+    psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 5300}

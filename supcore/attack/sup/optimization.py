@@ -179,6 +179,7 @@ def _continue(
         seed=options.seed,
         batch=options.batch,
         crop_size=options.crop_size,
+        most_steps=options.continued_steps,
     )
     continued = continuation.run(report)
 

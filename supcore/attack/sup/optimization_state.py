@@ -144,6 +144,7 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # the number of workers does not affect the result
+    del settings["continued_steps"]  # a run with another limit takes the same steps, so it can resume
     if options._optimizer.selects_on_validation:
         settings["selection"] = "best"
     del settings["crop_size"]

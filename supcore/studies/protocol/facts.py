@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
-from supcore.attack.options import MULTISTART_STEPS, QUICK_PREDICTIONS, SCENE_BUDGETS
+from supcore.attack.options import MOST_FURTHER_STEPS, MULTISTART_STEPS, QUICK_PREDICTIONS, SCENE_BUDGETS
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.networks.registry import NETWORKS
@@ -177,6 +177,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     if source._optimizer.rounds:
         facts["starts"], _ = source._optimizer.schedule(source.attack.get("steps") or MULTISTART_STEPS)[0]
     facts["converges"] = [float(epsilon) for epsilon in source.settings["epsilons"] if source.converges(epsilon)]
+    if source.continued_steps != MOST_FURTHER_STEPS:
+        facts["continued_steps"] = source.continued_steps
     facts["selection"] = source.selection
     facts["second_start"] = source.second_start
     return facts

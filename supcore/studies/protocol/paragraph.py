@@ -239,7 +239,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
         place = f" at ε = {listed(map(epsilon_text, method['converges']))}"
         text += (
             f" The optimization{place} is then continued until the validation error exceeds {DECIDED_ERROR:g} % or has "
-            f"stopped growing, for at most {MOST_FURTHER_STEPS} steps."
+            f"stopped growing, for at most {method.get('continued_steps', MOST_FURTHER_STEPS)} steps."
         )
     if method["second_start"]:
         text += f" Plain stripes, or a refinement of them, replace the result if they are stronger on {validation}."

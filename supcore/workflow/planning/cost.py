@@ -10,7 +10,6 @@ from typing import Any
 
 from supcore.attack.options import (
     DECIDED_ERROR,
-    MOST_FURTHER_STEPS,
     QUICK_PREDICTIONS,
     SCENE_BUDGETS,
     SEARCHED_PAIRS,
@@ -34,8 +33,6 @@ STEP_SIZE = (256, 640)
 PASSES = 3
 # The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
 CHOOSING_PREDICTIONS = QUICK_PREDICTIONS + 5
-# The work that no estimate includes, because it depends on the errors.
-CONTINUATION = f"each SUP whose error stays below {DECIDED_ERROR:g} % takes up to {MOST_FURTHER_STEPS} more steps"
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
 # The stage names in the cost table for trained and fine-tuned weights.
@@ -57,6 +54,11 @@ class _SupWork:
     steps: int
     clean_predictions: int
     validations: int
+
+
+def describe_continuation(limit: int) -> str:
+    """Describe the work that no estimate includes, because it depends on the errors, given its limit in steps."""
+    return f"each SUP whose error stays below {DECIDED_ERROR:g} % takes up to {limit} more steps"
 
 
 def sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
@@ -179,7 +181,7 @@ class CostEstimate:
             for network in source.networks:
                 cost = self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
                 if any(source.converges(float(sup.epsilon)) for sup in source.grid):
-                    cost = replace(cost, basis=f"{cost.basis}; {CONTINUATION}")
+                    cost = replace(cost, basis=f"{cost.basis}; {describe_continuation(source.continued_steps)}")
                 yield cost
                 yield self._predictions("validating SUPs", network, 0, validated_pairs, self.plan.source_size(name))
                 jobs = 0

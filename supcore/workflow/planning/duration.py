@@ -13,7 +13,13 @@ from supcore.errors import SupError
 from supcore.evaluation.miniatures import find_miniature
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.tables import read_rows
-from supcore.workflow.planning.cost import CHOOSING_PREDICTIONS, CONTINUATION, STEP_SIZE, CostEstimate, sup_work
+from supcore.workflow.planning.cost import (
+    CHOOSING_PREDICTIONS,
+    STEP_SIZE,
+    CostEstimate,
+    describe_continuation,
+    sup_work,
+)
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.sup_sources import Source
 
@@ -90,9 +96,11 @@ class Duration:
             fewer = self._minutes(jobs, cores, only=_MAIN_EPSILON)
             if fewer < 0.8 * minutes:
                 text += f". With sups.epsilons set to [{_MAIN_EPSILON}], expect {_span(fewer)}"
-        seconds = max((self._continued_step(wildcards) for rule, wildcards in jobs if rule == "train_sup"), default=0)
-        if seconds:
-            text += f". In addition, {CONTINUATION}, of up to {seconds:.2g} s each"
+        continued = [wildcards for rule, wildcards in jobs if rule == "train_sup" and self._continued_step(wildcards)]
+        if continued:
+            limit = max(self.plan.source(wildcards["source"]).continued_steps for wildcards in continued)
+            seconds = max(map(self._continued_step, continued))
+            text += f". In addition, {describe_continuation(limit)}, of up to {seconds:.2g} s each"
         return text
 
     def _continued_step(self, wildcards: Wildcards) -> float:

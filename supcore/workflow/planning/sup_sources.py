@@ -18,7 +18,16 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from supcore.attack.options import OPTIMIZERS, SCENE_BUDGETS, Goal, Optimizer, StepRule, SupOptions, step_settings
+from supcore.attack.options import (
+    MOST_FURTHER_STEPS,
+    OPTIMIZERS,
+    SCENE_BUDGETS,
+    Goal,
+    Optimizer,
+    StepRule,
+    SupOptions,
+    step_settings,
+)
 from supcore.errors import SupError
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.sup_names import SupName, epsilon_text
@@ -40,6 +49,7 @@ GRADIENT_KEYS = (
     "momentum",
     "batch",
     "steps",
+    "continued_steps",
     "further_steps",
     "store_clean",
     "checkpoint_every",
@@ -273,6 +283,8 @@ class Source:
             options["steps"] = self.settings["further_steps"]
         if self.second_start:
             options["second_start"] = True
+        if self.continued_steps != MOST_FURTHER_STEPS and self.converges(epsilon):
+            options["continued_steps"] = self.continued_steps
         return options
 
     @property
@@ -298,10 +310,13 @@ class Source:
         """Return whether the SUPs with this epsilon are continued until their error has stopped growing."""
         if self.made_by != "gradients":
             return False
-        options = self.options(epsilon)
-        return SupOptions(
-            step_rule=options["step_rule"], steps=options.get("steps"), target=Goal.of(self.goal)
-        ).converges
+        steps = self.attack.get("steps") if self.start(epsilon) is None else self.settings["further_steps"]
+        return SupOptions(step_rule=self.attack["step_rule"], steps=steps, target=Goal.of(self.goal)).converges
+
+    @property
+    def continued_steps(self) -> int:
+        """The limit on the steps that continue a SUP."""
+        return int(self.settings.get("continued_steps") or MOST_FURTHER_STEPS)
 
     def alpha(self, epsilon: float) -> float | None:
         """Return the attack's step size, or None if the optimizer uses no step size.
