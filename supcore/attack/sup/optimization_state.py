@@ -8,7 +8,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from supcore.attack.options import SupOptions, step_settings
+from supcore.attack.options import MOST_FURTHER_STEPS, SupOptions, step_settings
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
@@ -144,7 +144,8 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # the number of workers does not affect the result
-    del settings["continued_steps"]  # a run with another limit takes the same steps, so it can resume
+    if options.continued_steps == MOST_FURTHER_STEPS:
+        del settings["continued_steps"]
     if options._optimizer.selects_on_validation:
         settings["selection"] = "best"
     del settings["crop_size"]

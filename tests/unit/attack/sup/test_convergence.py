@@ -5,11 +5,13 @@ import torch
 from safetensors import safe_open
 
 from supcore import StereoPerturbation, make_sup
-from supcore.attack.options import Goal
+from supcore.attack.options import Goal, SupOptions
 from supcore.attack.sup import convergence
 from supcore.attack.sup.convergence import Continuation
+from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.reference_pairs import ReferencePairs, usable_pairs
 from supcore.data.dataset import StereoPair
+from supcore.data.given_pairs import given_pairs
 from supcore.networks import StereoNetwork
 from supcore.utils.runtime.resume import read_state, save_checkpoint
 
@@ -151,6 +153,16 @@ def test_make_sup_reads_all_pairs_only_if_it_continues(rows, outcome, reads, tmp
 def test_explicit_steps_and_targets_are_not_continued(options, tmp_path):
     sup = make_sup(Linear(), gray_pairs(1), size=(8, 4), progress=False, **options)
     assert "convergence" not in header_of(sup, tmp_path)
+
+
+def test_the_limit_of_the_options_ends_the_continuation(tmp_path, caplog):
+    options = SupOptions(step_rule="multistart", batch=1, continued_steps=40)
+    pairs = given_pairs(gray_pairs(1))
+    sup = StereoPerturbation((8, 4), SIZE, EPSILON)
+    result = optimize_sup(Linear(), sup, pairs, pairs, options, checkpoint=tmp_path / "work.pt")
+    assert result.header["convergence"] == "growing"
+    assert result.history[-1]["step"] == 144 + 2 * 16  # a third round would exceed the limit
+    assert "still growing" in caplog.text
 
 
 def test_make_sup_resumes_in_its_continuation(tmp_path):

@@ -137,6 +137,13 @@ def test_multistart_converges_unless_it_has_steps_or_a_target(keys, steps, conve
     assert [source.converges(epsilon) for epsilon in (0.02, 0.005)] == converges
 
 
+def test_a_limit_on_the_continuation_changes_only_the_sups_that_are_continued():
+    config = changed("sups.step_rule", "multistart")
+    config["sups"] |= {"further_steps": 6, "continued_steps": 640}
+    source = checked_plan(config).source("psmnet")
+    assert [source.options(epsilon).get("continued_steps") for epsilon in (0.02, 0.005)] == [640, None]
+
+
 def test_with_further_steps_other_epsilons_start_from_the_sup_of_the_first():
     config = changed("sups.epsilons", [0.01, 0.02, 0.005])
     config["sups"] |= {"steps": 16, "further_steps": 6}
