@@ -417,14 +417,16 @@ def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path, mo
     monkeypatch.setattr("supcore.benchmark.measurements.SINGLE_PAIRS", 2)
     file, result = tmp_path / "psmnet.onnx", tmp_path / "result.json"
     torch.onnx.export(PSMNET, random_pair(96, 192), file, verbose=False)
-    supcore("benchmark", "--network", file, "-o", result)
-    row = json.loads(result.read_text())
-    rows = json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
-    (stored,) = [r for r in rows if (r["target"], r["weights"]) == ("psmnet", "demo")]
-    assert row["options"]["values"] == "0..1"
-    assert row["warnings"] == []
+
+    def row_of(*network):
+        supcore("benchmark", "--network", *network, "--effort", 0.2, "-o", result)
+        return json.loads(result.read_text())
+
+    original, exported = row_of("psmnet", "--weights", "demo"), row_of(file)
+    assert exported["options"]["values"] == "0..1"
+    assert exported["warnings"] == []
     for error in ("clean", "found", "waves"):
-        assert row[error] == pytest.approx(stored[error], abs=2)
+        assert exported[error] == pytest.approx(original[error], abs=2)
 
 
 # Without repetitions of their parts.
