@@ -156,9 +156,9 @@ def test_editing_one_re_runs_its_jobs_and_no_others(run, module, jobs):
 # ---- the package stereo-matching -------------------------------------------------------------------------------------
 
 # One network, with one that has an earlier name, or all.
-FAMILIES = ["raft-stereo-realtime", "s2m2"]
+FAMILIES = ["crestereo", "s2m2"]
 if os.environ.get("ZOO") == "all":
-    FAMILIES += ["crestereo", "foundation-stereo", "igev-plusplus", "unimatch"]
+    FAMILIES += ["foundation-stereo", "igev-plusplus", "unimatch"]
 
 
 @pytest.mark.slow
