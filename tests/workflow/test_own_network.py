@@ -155,10 +155,10 @@ def test_editing_one_re_runs_its_jobs_and_no_others(run, module, jobs):
 
 # ---- the package stereo-matching -------------------------------------------------------------------------------------
 
-# One network, with one that has an earlier name, or all.
-FAMILIES = ["crestereo", "s2m2"]
+# One network, or all.
+FAMILIES = ["s2m2"]
 if os.environ.get("ZOO") == "all":
-    FAMILIES += ["foundation-stereo", "igev-plusplus", "unimatch"]
+    FAMILIES += ["crestereo", "foundation-stereo", "igev-plusplus", "unimatch"]
 
 
 @pytest.mark.slow
