@@ -266,6 +266,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
 def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
     """Print the result table with its caveats and warnings. ``pairs`` describes the test pairs for the title."""
+    from supcore.benchmark.network_names import with_guard
     from supcore.reporting.leaderboards.benchmark_table import for_terminal, printed, stored_rows
     from supcore.reporting.leaderboards.full_resolution import cost_caveat, whole_scene_notes
     from supcore.reporting.leaderboards.rank_notes import rank_notes
@@ -291,7 +292,7 @@ def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
     for note in rank_notes([*results, *others], lambda row: row["target"]):
         click.echo(note)
     for result in results:
-        click.echo(f"\n{result['target']}: tested by {worded(result['tested_by'])}.")
+        click.echo(f"\n{with_guard(result['target'], result)}: tested by {worded(result['tested_by'])}.")
         if result.get("worst_on_per_image_pairs") is not None:
             per_image = f"per-image attacks reach a D1 of {result['per_image']:.1f}"
             universal = f"the strongest universal perturbation reaches {result['worst_on_per_image_pairs']:.1f}"
@@ -315,7 +316,7 @@ def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
             )
     for result in results:
         if "curve" in result:
-            click.echo(f"\n{result['target']}: {smallest_in_words(result)}")
+            click.echo(f"\n{with_guard(result['target'], result)}: {smallest_in_words(result)}")
 
 
 def _print_proofs(result: "BenchmarkResult") -> None:

@@ -47,5 +47,7 @@ def test_defend_writes_a_fallback_that_other_commands_accept(tmp_path):
 
 def test_a_benchmark_names_the_guard(tmp_path):
     options = ("--image-size", "64x64", "--effort", 0.01, "-o", tmp_path / "result.json")
-    assert "PSMNet, guarded" in supcore("benchmark", *DEMO, "--guard", *PAIRS, *TRUTH, *options)
+    said = supcore("benchmark", *DEMO, "--guard", *PAIRS, *TRUTH, *options)
+    assert "PSMNet, guarded" in said
+    assert "psmnet, guarded: tested by" in said
     assert "--guard" in json.loads((tmp_path / "result.json").read_text())["command"]
