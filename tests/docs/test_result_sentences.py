@@ -110,9 +110,9 @@ def test_an_experiment_has_the_networks_and_sups_of_its_stored_table(folder):
 
 def test_the_stored_ranking_of_the_guards_has_ranks_only_for_converged_attacks():
     ranking = pd.read_csv(STORED / "guard/ranking.csv").query("metric == 'd1'").set_index("target")
-    for file in STORED.glob("guard/run/sups/*_guarded_tall/*/*/seed0/sup.safetensors"):
-        is_converged = read_tensors(file, only_header=True)[1]["convergence"] == "converged"
-        assert pd.notna(ranking["rank"][file.parts[-5].removesuffix("_tall")]) == is_converged
+    for source in STORED.glob("guard/run/sups/*_guarded_tall"):
+        endings = {read_tensors(file, only_header=True)[1]["convergence"] for file in source.rglob("sup.safetensors")}
+        assert pd.notna(ranking["rank"][source.name.removesuffix("_tall")]) == (endings == {"converged"})
 
 
 def test_the_reported_stripes_have_the_period_that_kitti_raw_has_chosen():

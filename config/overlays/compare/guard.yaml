@@ -37,7 +37,8 @@ sups:
       sizes: [tall64]
       training: {dataset: attack_pairs, split: train}
       steps: null
+      seeds: [0, 1]
     rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
-    nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
-    # A step on PSMNet takes 15 times as long as one on AnyNet. With a GPU, remove the last two keys.
-    psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 5300}
+    # These two take hours on a CPU, and are not part of the stored results. On a GPU, omit `continued_steps`.
+    # nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
+    # psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 5300}
