@@ -51,6 +51,7 @@ SOURCES = {
     "sizes": (["tile32"], ["tile32", "tile16"], False),
     "epsilon_seeds": ({0.02: [0]}, {0.02: [0, 1]}, False),
     "further_steps": (1, 2, True),
+    "continued_steps": (64, 128, False),  # a SUP with fixed steps is not continued
 }
 # Keys of a recipe, in the same way.
 RECIPES = {

@@ -145,6 +145,7 @@ OTHER_OPTIONS = {
     "selection": "best",
     "target": Goal(shift=2.0),
     "crop_size": (32, 48),
+    "continued_steps": 64,
 }
 # The last SUP is kept here, and is the same whatever was stored on the way.
 DECIDES_NOTHING = {"checkpoint_every"}
