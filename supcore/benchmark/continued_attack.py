@@ -43,13 +43,19 @@ def continue_attack(
     Returns:
         ``convergence``, and the 2×3×h×w ``tiles``, which are None if ``given`` remains the strongest.
     """
+    stage = f"continued attack, fold {fold.number}"
+    other_predictions = run.progress.done.predictions - run.progress.added.get(stage, PassCost()).predictions
+
+    def expect(steps: int) -> None:
+        # The number of validations is not known in advance, so their predictions are added as they occur.
+        run.progress.added[stage] = PassCost(run.progress.done.predictions - other_predictions, steps)
 
     def report(step: Step) -> None:
+        expect(most_steps)
         if step.is_checkpoint:
             run.save()
 
-    stage = f"continued attack, fold {fold.number}"
-    run.progress.added[stage] = PassCost(gradients=most_steps)
+    expect(most_steps)
     remaining = PassCost(gradients=most_steps - state.get("steps", 0))
     run.progress.say(
         f"continuing the attack on {len(fold.trained)} pairs until the error of fold {fold.number} stops growing, "
@@ -68,5 +74,5 @@ def continue_attack(
         most_steps=most_steps,
     )
     continued = continuation.run(report)
-    run.progress.added[stage] = PassCost(gradients=continued.steps)
+    expect(continued.steps)
     return {"convergence": continued.convergence, "tiles": None if continued.start is None else continued.tiles}

@@ -9,6 +9,9 @@ import torch
 from supcore import StereoPerturbation
 from supcore.benchmark import attacks, benchmark, continued_attack, fold_attacks, pool, stored_proofs, universal
 from supcore.benchmark import pairs as benchmark_pairs
+from supcore.benchmark.folds import Fold
+from supcore.benchmark.progress import counting_passes
+from supcore.benchmark.run_state import RunState
 from supcore.benchmark.runner import weights_hash
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.pair_hashes import pixel_hash
@@ -137,3 +140,12 @@ def test_a_shipped_proof_of_these_weights_is_evaluated_at_each_epsilon(belongs_b
     monkeypatch.setattr(stored_proofs, "STORED", tmp_path)
     error = 0 if belongs_by == "nothing" else 100
     assert [point["worst"] for point in attacked(monkeypatch, 0, Sensitive())["curve"]] == [0, error, error]
+
+
+def test_the_expected_work_includes_the_validations_of_the_continued_attack():
+    network, run = Defended().eval(), RunState()
+    fold = Fold(1, PAIRS[:2], PAIRS[2:4], [], [], PAIRS[:2], [])
+    with counting_passes(network, run.progress):
+        continued_attack.continue_attack(network, KEY, fold, 64, run, {})
+    assert run.progress.done.predictions > 0
+    assert list(run.progress.added.values()) == [run.progress.done]
