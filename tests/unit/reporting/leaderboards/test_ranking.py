@@ -361,7 +361,8 @@ def test_the_seeds_of_one_network_become_one_row_with_the_largest_errors(tmp_pat
 def test_a_terminal_gets_the_main_columns_and_the_names_and_terms_of_the_page(name, words):
     text = for_terminal(merged_leaderboard([REPOSITORY / f"reference_results/benchmark/{name}.json"]), 80)
     assert max(map(len, text.splitlines())) <= 80
-    assert re.search(r"^ *rank +network +worst SUP +clean .*(white-box|ε = 0.005 +ε = 0.01)", text, re.MULTILINE)
+    headings = text.splitlines()[1]
+    assert re.match(r" *rank +network +worst SUP +clean .*(white-box|ε = 0.005 +whole clean +ranked by)", headings)
     assert words in text
 
 
