@@ -1,6 +1,8 @@
 # The README's two commands are `make demo` and `make test`. Both create the virtual environment first.
 
-PYTHON ?= python3
+# ONNX Runtime and scikit-image have no builds for Python 3.15 yet, so prefer the version in .python-version.
+PINNED_PYTHON := python$(shell cat .python-version)
+PYTHON ?= $(if $(shell command -v $(PINNED_PYTHON)),$(PINNED_PYTHON),python3)
 VENV ?= .venv
 BIN := $(VENV)/bin
 UV := $(VENV)-tools/bin/uv
@@ -152,7 +154,7 @@ $(VENV)-docs/ready $(VENV)-tools/ready: $(VENV)-%/ready: envs/build.lock envs/%.
 # Resolve the version ranges in pyproject.toml into lock files for all platforms and all supported Python versions.
 # A pinned version is kept as long as its range allows it. `make lock LOCK=--upgrade` upgrades all packages, and
 # `make lock LOCK="--upgrade-package torch"` upgrades a single package.
-PIN = $(UV) pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
+PIN = $(UV) pip compile --quiet --universal --python-version 3.14 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
 
 lock: $(VENV)-tools/ready
 	$(PIN) --extra workflow --extra onnx --extra cluster --extra dev pyproject.toml --output-file envs/requirements.lock

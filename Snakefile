@@ -3,6 +3,7 @@
 # This file loads the configuration and includes the rules. Start reading at rules/common.smk, which explains the
 # conventions that all rules follow. The rules run the scripts in workflow_scripts/, which use supcore/workflow/.
 
+import sys
 import warnings
 
 from snakemake.exceptions import WorkflowError
@@ -10,6 +11,8 @@ from snakemake.logging import logger
 from snakemake.utils import min_version
 
 min_version("9.22")
+if sys.version_info < (3, 14):
+    raise WorkflowError("the workflow requires Python 3.14; install Snakemake with that version, or run `make demo`")
 
 
 # With --sdm conda, this environment provides the packages that are imported for planning. Jobs use envs/jobs.yaml.

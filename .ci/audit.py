@@ -11,7 +11,7 @@ def faults(listing: str) -> list[str]:
     """One line for each weakness, and one for all packages that could not be looked up."""
     try:
         packages = json.loads(listing)["dependencies"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return ["nothing could be audited: pip-audit gave no list; see what it says above"]
     weak = [(package, weakness) for package in packages for weakness in package.get("vulns", [])]
     found = [

@@ -1,7 +1,7 @@
 # The whole workflow as an image. From the repository: docker build --tag sup --file envs/Dockerfile .
 # Then: docker run --rm --volume "$PWD/results:/sup/results" sup --cores all
-# The newest 3.11 and the newest packages of Debian; for the same image again, BASE is python:3.11-slim@sha256:…, its digest.
-ARG BASE=python:3.11-slim
+# The newest 3.14 and the newest packages of Debian; for the same image again, BASE is python:3.14-slim@sha256:…, its digest.
+ARG BASE=python:3.14-slim
 FROM $BASE
 RUN apt-get update && apt-get install --yes --no-install-recommends g++ git && rm -rf /var/lib/apt/lists/*
 COPY envs/build.lock envs/requirements.lock /sup/envs/

@@ -5,7 +5,7 @@
 name: sup
 channels: [conda-forge]
 dependencies:
-  - python=3.11
+  - python=3.14
   - pip
   - cxx-compiler  # for our deformable convolution; without it PyTorch's operators are used
   - pip:

@@ -8,11 +8,9 @@ from __future__ import annotations
 import os
 import platform
 import re
-import shlex
 import shutil
 import subprocess
 import sys
-import sysconfig
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
@@ -26,6 +24,10 @@ This takes about 3 minutes, plus 8 minutes for the download at 50 Mbit/s.
 If you already have PyTorch, skip that download: press Ctrl-C, activate your environment, and run
   pip install '.[workflow,onnx]'
   supcore run --configfile config/config.yaml config/overlays/demo/{{first_part,three_networks}}.yaml"""
+# This dependency of Snakemake has no wheel for our Python. If its compiler produces nothing, it uses its own
+# implementation in Python, which suffices for Snakemake's settings.
+WITHOUT_WHEEL = "immutables"
+WITHOUT_COMPILER = ["env", "CC=true", "LDSHARED=true"]
 # Imported once, so that the first jobs do not all compile them. Compiling all modules would double the installation.
 LARGE_LIBRARIES = {
     "PyTorch": "torch._dynamo, torchvision",
@@ -50,12 +52,14 @@ def run_together(work: str, commands: dict[str, list[str]]) -> None:
 
 
 def divide(lock: Path, folder: Path) -> dict[str, Path]:
-    """Write a lock in three parts, since one pip uses one core. Returns their files by what they have."""
+    """Write a lock in parts, since one pip uses one core. Returns their files by what they have."""
     parts: dict[str, str] = {}
     for entry in re.split(r"^(?=[a-z])", lock.read_text(encoding="utf-8"), flags=re.MULTILINE)[1:]:
         name = "PyTorch" if entry.startswith("torch==") else "the other libraries"
         if entry.startswith(("nvidia-", "triton==")):
             name = "the CUDA libraries that PyTorch needs"
+        elif entry.startswith(f"{WITHOUT_WHEEL}=="):
+            name = WITHOUT_WHEEL
         parts[name] = parts.get(name, "") + entry
     files = {name: folder / f"part{number}.lock" for number, name in enumerate(parts)}
     for name, file in files.items():
@@ -63,28 +67,12 @@ def divide(lock: Path, folder: Path) -> dict[str, Path]:
     return files
 
 
-def can_compile_extensions() -> bool:
-    """Whether the C compiler that pip would call exists and finds Python's headers."""
-    compiler = shlex.split(os.environ.get("CC") or sysconfig.get_config_var("CC") or "cc")
-    command = [*compiler, "-fsyntax-only", "-I", sysconfig.get_path("include"), "-x", "c", "-"]
-    try:
-        return not subprocess.run(command, input=b"#include <Python.h>\n", capture_output=True, check=False).returncode
-    except OSError:
-        return False
-
-
-def unmet_requirement(folder: Path, python: tuple[int, int]) -> str | None:
+def unmet_requirement(folder: Path) -> str | None:
     """Describe the first requirement of the main environment that this machine does not meet, with its remedy.
 
     Args:
         folder: the environment, which may not exist yet or may be partly installed.
-        python: the major and minor version of Python.
     """
-    if python >= (3, 14) and not can_compile_extensions():
-        return (
-            "on Python 3.14, Snakemake's dependency immutables needs a C compiler and Python's headers; install them "
-            "(on Debian: gcc and python3-dev), or use another Python: make PYTHON=python3.13 demo"
-        )
     if sys.platform != "linux":
         return None
 
@@ -105,13 +93,17 @@ def unmet_requirement(folder: Path, python: tuple[int, int]) -> str | None:
 
 def install(folder: Path, name: str) -> None:
     """Install ``envs/NAME.lock``. With the name ``requirements``, this package follows."""
-    if not (3, 11) <= sys.version_info < (3, 15):
-        sys.exit("error: the pinned versions need Python 3.11 to 3.14; select one: make PYTHON=python3.13 demo")
+    needed = Path(__file__).parents[1].joinpath(".python-version").read_text(encoding="utf-8").strip()
+    if not platform.python_version().startswith(f"{needed}."):
+        sys.exit(
+            f"error: the pinned packages need Python {needed}, not {platform.python_version()}; install it, for "
+            f"example with `uv python install {needed}`, or select it: make PYTHON=PATH demo"
+        )
     python = os.fspath(folder / "bin/python")
     pip = [python, "-m", "pip", "install", "--quiet", "--no-deps", "--no-build-isolation"]
     pinned = [*pip, "--require-hashes", "--no-compile", "--requirement"]
     if name == "requirements":
-        problem = None if os.environ.get("SKIP_CHECKS") else unmet_requirement(folder, sys.version_info[:2])
+        problem = None if os.environ.get("SKIP_CHECKS") else unmet_requirement(folder)
         if problem:
             sys.exit(f"error: {problem} (add SKIP_CHECKS=1 to try anyway)")
         print(ANNOUNCEMENT.format(folder=folder), flush=True)
@@ -122,7 +114,9 @@ def install(folder: Path, name: str) -> None:
         run_together("installing", {f"envs/{name}.lock": [*pinned, f"envs/{name}.lock"]})
         return
     parts = divide(Path("envs/requirements.lock"), folder)
-    run_together("installing", {part: [*pinned, str(file)] for part, file in parts.items()})
+    commands = {part: [*pinned, str(file)] for part, file in parts.items()}
+    commands[WITHOUT_WHEEL] = [*WITHOUT_COMPILER, *commands[WITHOUT_WHEEL], "--no-cache-dir"]
+    run_together("installing", commands)
     commands = {"supcore": [*pip, "--editable", "."]}
     for part, names in LARGE_LIBRARIES.items():
         commands[part] = [python, "-c", f"import gc; gc.disable(); import {names}"]

@@ -2,24 +2,23 @@
 # The ranges are those of pyproject.toml; supcore itself comes from the clone.
 channels: [conda-forge]
 dependencies:
-  - python >=3.11,<3.14
+  - python 3.14.*
   - pytorch >=2.10 cpu*
-  - torchvision >=0.19 cpu*
+  - torchvision >=0.24 cpu*
   - pip
   - pip:
-      - numpy>=2.0
+      - numpy>=2.3.2
       - opencv-python-headless>=4.10.0.84
-      - pillow>=11.1
-      - scipy>=1.11
-      - pandas>=2.2
+      - pillow>=11.3
+      - scipy>=1.16.1
+      - pandas>=2.3.3
       - safetensors>=0.4.4
       - tqdm>=4.66
       - click>=8.1
       - filelock>=3.30
-      - pyyaml>=6
+      - pyyaml>=6.0.3
       - jsonschema>=4.20
-      - pydantic>=2.10
-      - typing-extensions>=4.12
+      - pydantic>=2.12
       - gdown>=7.0.1
       - requests>=2.32
       - tenacity>=9
@@ -29,10 +28,10 @@ dependencies:
       - ninja>=1.11
       - setuptools>=77
       - jinja2>=3.1
-      - matplotlib>=3.8
+      - matplotlib>=3.10.5
       - seaborn>=0.13.2
-      - scikit-image>=0.23
+      - scikit-image>=0.26
       - tabulate>=0.9
-      - onnxruntime>=1.20
-      - onnx>=1.17
+      - onnxruntime>=1.24.1
+      - onnx>=1.20
       - onnx2pytorch>=0.6

@@ -4,15 +4,15 @@ channels: [conda-forge]
 dependencies:
   - pip
   - pip:
-      - numpy>=2.0
+      - numpy>=2.3.2
       - opencv-python-headless>=4.10.0.84
-      - pillow>=11.1
-      - scipy>=1.11
+      - pillow>=11.3
+      - scipy>=1.16.1
       - filelock>=3.30
-      - pydantic>=2.10
-      - matplotlib>=3.8
+      - pydantic>=2.12
+      - matplotlib>=3.10.5
       - seaborn>=0.13.2
-      - onnx>=1.17  # for the hash of an ONNX file
+      - onnx>=1.20  # for the hash of an ONNX file
       # Released files are fetched before the first job.
       - gdown>=7.0.1
       - tenacity>=9

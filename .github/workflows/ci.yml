@@ -17,19 +17,16 @@ concurrency:
 
 jobs:
   make:
-    name: make ${{ matrix.target }}, Python ${{ matrix.python }}, ${{ matrix.system }}
+    name: make ${{ matrix.target }}, ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        target: [test]
-        python: ["3.11", "3.12", "3.13", "3.14"]
+        target: [test, check, docs]
         system: [ubuntu-latest]
         include:
-          - {target: quick, python: "3.11", system: macos-latest}
-          - {target: check, python: "3.11", system: ubuntu-latest}
-          - {target: docs, python: "3.11", system: ubuntu-latest}
+          - {target: quick, system: macos-latest}
     env:
       CI: ""  # with "true", tests that this machine does not allow fail; full.yml runs those
       TARGET: ${{ matrix.target }}
@@ -39,7 +36,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c  # v6.0.0
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
           cache: pip
           cache-dependency-path: |
             envs/*.lock

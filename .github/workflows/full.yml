@@ -18,7 +18,7 @@ jobs:
   full:
     name: all tests
     runs-on: ubuntu-latest
-    container: python:3.11
+    container: python:3.14
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8  # v5.0.0
@@ -60,10 +60,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - {end: newest, python: "3.11"}
-          - {end: newest, python: "3.14"}
-          - {end: oldest, python: "3.11"}
+        end: [newest, oldest]
     env:
       CI: ""  # as in ci.yml
       END: ${{ matrix.end }}
@@ -73,7 +70,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c  # v6.0.0
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - run: make "test-$END" PYTHON=python
 
   image:

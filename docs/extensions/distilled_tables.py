@@ -73,7 +73,7 @@ def geometry(folder: str) -> str:
     return _by_condition(rows, rows["nearer_mean"].map("{:.0f}".format) + rows["farther_mean"].map(" / {:.0f}".format))
 
 
-def _by_condition(rows: pd.DataFrame, texts: "pd.Series[str]") -> str:
+def _by_condition(rows: pd.DataFrame, texts: pd.Series[str]) -> str:
     """A text for each row of a study, by network and condition."""
     conditions = rows["source"].map(display_name).mask(rows["source"] == rows["target"], "white-box SUP")
     cells = rows.assign(text=texts, condition=conditions).pivot(index="target", columns="condition", values="text")

@@ -47,7 +47,7 @@ def _markdown(cells: pd.DataFrame) -> str:
     return str(cells.fillna("–").to_markdown(index=False, disable_numparse=True))
 
 
-def _cells(errors: "pd.Series[float]") -> dict[str, str]:
+def _cells(errors: pd.Series[float]) -> dict[str, str]:
     return {str(case): f"{d1:.1f}" for case, d1 in errors.items()}
 
 

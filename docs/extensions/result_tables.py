@@ -109,7 +109,7 @@ def _with_interval(rows: pd.DataFrame) -> str:
     return f"{mean:.1f} ({low:.0f} to {high:.0f})"
 
 
-def _sorted(column: str, values: "pd.Index[str]") -> list[str]:
+def _sorted(column: str, values: pd.Index[str]) -> list[str]:
     """The values of a column in printing order if there is one, else in the order of the file."""
     if column in SORT_KEYS:
         # The searched stripes follow the fixed ones.

@@ -57,7 +57,7 @@ def _link(place: griffe.Object, documented: frozenset[str], short: str, name: st
     try:
         path = name if name.startswith(f"{PACKAGE}.") else place.resolve(name)
         target = place.package[path.removeprefix(f"{PACKAGE}.")]
-    except (griffe.NameResolutionError, KeyError):
+    except griffe.NameResolutionError, KeyError:
         return shown
     if target.is_alias:
         target = target.final_target

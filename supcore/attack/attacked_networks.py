@@ -74,7 +74,7 @@ def own_loss(network: StereoNetwork, output: StereoOutput, target: Tensor) -> Te
     try:
         with network._foreign.surrounded(network):  # a subclass may implement its loss in user code
             return network.loss(output, target)
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         if output.auxiliary:
             raise
     _warn_once(

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import torch
 from torch.overrides import TorchFunctionMode
@@ -29,9 +29,6 @@ _TOO_LARGE = re.compile(
     "STATUS_NOT_SUPPORTED|invalid configuration argument|INT_MAX|32-bit index|canUse32BitIndexMath|numeric_limits<int"
 )
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
-
 
 @dataclass
 class Batches:
@@ -40,7 +37,7 @@ class Batches:
     size: int = 1
 
     @classmethod
-    def suiting(cls, network: StereoNetwork, pairs: Sequence[StereoPair]) -> "Batches":
+    def suiting(cls, network: StereoNetwork, pairs: Sequence[StereoPair]) -> Batches:
         """Choose the batch size for a network and pairs of equal size. It is 1 if batching affects the predictions."""
         height, width = pairs[0].disparity.shape[-2:]
         if network.device.type == "cpu":
@@ -51,7 +48,7 @@ class Batches:
         by_elements = _MOST_ELEMENTS // _largest_tensor(network, pairs[0])
         return cls(max(1, min(ON_GPU, by_pixels, by_elements)))
 
-    def attempt(self, work: Callable[[int], Result]) -> Result:
+    def attempt[Result](self, work: Callable[[int], Result]) -> Result:
         """Call ``work`` with the batch size, halving the size and retrying while the batch is too large."""
         while True:
             try:
@@ -61,7 +58,7 @@ class Batches:
                     raise
             self.size //= 2
 
-    def map(self, work: Callable[[Sequence[Item]], list[Result]], items: Sequence[Item]) -> list[Result]:
+    def map[Item, Result](self, work: Callable[[Sequence[Item]], list[Result]], items: Sequence[Item]) -> list[Result]:
         """Apply ``work`` to the items in batches, and return one result per item."""
         results: list[Result] = []
 
@@ -119,6 +116,6 @@ def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> b
     alone = predict(1)
     try:
         in_batch = predict(0)[1:]
-    except (RuntimeError, AssertionError, ValueError, SupError):  # the network only supports a batch size of 1
+    except RuntimeError, AssertionError, ValueError, SupError:  # the network only supports a batch size of 1
         return False
     return float((in_batch - alone).abs().mean()) < MOST_CHANGE_BY_BATCH

@@ -5,7 +5,7 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from copy import copy
 from functools import lru_cache
 from statistics import fmean
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 import torch
@@ -28,7 +28,6 @@ MOST_BANDS = 4
 KEPT_TILES = 32  # the number of recent candidates whose tiles are cached
 CLEARLY_WRONG = 6.0  # px, twice the threshold of D1
 
-Candidate = TypeVar("Candidate", bound=Hashable)
 Mix = tuple[int, ...]  # a composite pair, given as the index of the pair in each horizontal band, from the top
 
 
@@ -39,7 +38,7 @@ class SearchPair(NamedTuple):
     right: Tensor
     reference: Tensor
 
-    def _moved(self, pixels: int) -> "SearchPair":
+    def _moved(self, pixels: int) -> SearchPair:
         """Return the scene with its right view shifted left by ``pixels``, which increases every disparity equally."""
         width = self.right.shape[3]
         columns = (torch.arange(width, device=self.right.device) + pixels).clamp(0, width - 1)
@@ -117,7 +116,7 @@ class SearchContext:
             return reference
         return repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
 
-    def _moved(self, pixels: Sequence[int]) -> "SearchContext":
+    def _moved(self, pixels: Sequence[int]) -> SearchContext:
         """Return a copy in which the right view of each pair is shifted by the corresponding entry of ``pixels``."""
         moved = copy(self)
         moved._on_device = {index: self._pair(index)._moved(move) for index, move in enumerate(pixels)}
@@ -192,7 +191,7 @@ class SearchContext:
         return self._on_device[index]
 
 
-class Screening(Generic[Candidate]):
+class Screening[Candidate: Hashable]:
     """Ranks candidate perturbations on the first composite pairs of a list, and caches every error.
 
     Args:

@@ -92,7 +92,7 @@ def _copy(network: StereoNetwork) -> StereoNetwork:
     """Return a deep copy, or the network itself if it cannot be copied, for example if it holds a running process."""
     try:
         return deepcopy(network)
-    except (TypeError, RuntimeError):
+    except TypeError, RuntimeError:
         return network
 
 

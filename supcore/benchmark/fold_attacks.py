@@ -74,7 +74,7 @@ class Effort(NamedTuple):
     further_steps: int
 
     @classmethod
-    def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> "Effort":
+    def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> Effort:
         """Derive the factors from the user's ``effort``. Small images are less informative, so they get more passes."""
         steps = further_steps(effort)
         if math.prod(image_size_of(folds[0].tested)) <= LARGE:

@@ -73,7 +73,7 @@ def errors_under_single_attacks(
 
 def errors_under_longer_attack(
     network: StereoNetwork, pairs: Sequence[StereoPair], is_random: bool, run: RunState
-) -> "pd.Series[float]":
+) -> pd.Series[float]:
     """Compute D1 under Auto-PGD with more steps, as an additional column for :func:`errors_under_single_attacks`."""
     longer = Condition(APGD, perturb=attacks.apgd(network, is_random, run, is_longer=True))
     return _on_single_pairs(network, pairs, [longer], run)[APGD]

@@ -55,7 +55,7 @@ class PoolEntry:
         """The perturbation's bound in intensity units, capped at the benchmark's epsilon."""
         return min(float(self.header["epsilon"]), EPSILON)
 
-    def at(self, epsilon: float) -> "PoolEntry":
+    def at(self, epsilon: float) -> PoolEntry:
         """Return the same pattern scaled to another epsilon. Scaling it back restores the original :attr:`digest`."""
         if epsilon == self.epsilon:
             return self

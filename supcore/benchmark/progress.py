@@ -21,7 +21,7 @@ class PassCost(NamedTuple):
     predictions: float = 0
     gradients: float = 0
 
-    def seconds(self, of_one: "PassCost") -> float:
+    def seconds(self, of_one: PassCost) -> float:
         """Return the duration of this work, given the seconds per prediction and per gradient pass in ``of_one``."""
         return self.predictions * of_one.predictions + self.gradients * of_one.gradients
 

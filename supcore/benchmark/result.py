@@ -4,10 +4,9 @@ Rows are plain dictionaries. The type checker reads their keys here, and Pydanti
 declarations. :func:`supcore.benchmark.benchmark` documents the entries.
 """
 
-from typing import Annotated, Any
+from typing import Annotated, Any, TypedDict
 
 from pydantic import BeforeValidator, ConfigDict, Field, SkipValidation, with_config
-from typing_extensions import TypedDict  # Pydantic rejects typing.TypedDict on Python 3.11
 
 from supcore.attack.options import Convergence
 from supcore.benchmark.clean_sample import CHARACTERS

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import torch
 from torch import Tensor
@@ -17,8 +17,6 @@ from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 
 logger = logging.getLogger(__name__)
-
-Result = TypeVar("Result")
 
 
 def refuse_retired_run(checkpoint: str | Path) -> None:
@@ -83,7 +81,7 @@ class RunState:
             self.progress.done = PassCost(*state["work"])
             self.progress.added = {name: PassCost(*work) for name, work in state["added work"].items()}
 
-    def once(self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
+    def once[Result](self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
         """Run an attack and return its result, or return the cached result if the attack has already finished.
 
         Args:
@@ -110,7 +108,7 @@ class RunState:
             self.progress.advance(finished=name)
         return cast(Result, self._finished[name]["result"])
 
-    def once_with_state(self, name: str, attack: Callable[[dict[str, Any]], Result], content: str) -> Result:
+    def once_with_state[Result](self, name: str, attack: Callable[[dict[str, Any]], Result], content: str) -> Result:
         """Like :meth:`once`, for a long attack that keeps its progress in a dictionary and calls :meth:`save`.
 
         The attack receives an empty dictionary at first, and the saved content after an interruption.

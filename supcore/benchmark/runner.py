@@ -280,7 +280,7 @@ def _per_image(
     numbers: dict[str, float],
     is_random: bool,
     run: RunState,
-) -> "pd.Series[float]":
+) -> pd.Series[float]:
     """Return each pair's D1 in percent under the stronger per-image attack, and add check values to ``numbers``."""
     has_gradient = numbers.get("largest_gradient", 0.0) > 0
     try:

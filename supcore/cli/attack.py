@@ -1,5 +1,7 @@
 """``supcore attack``: optimize a SUP on your own pairs, or on a dataset."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from pathlib import Path
@@ -239,12 +241,12 @@ def is_given(name: str) -> bool:
     return click.get_current_context().get_parameter_source(name) == ParameterSource.COMMANDLINE
 
 
-def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
+def has_sizes_of_its_own(model: StereoNetwork) -> bool:
     """Return whether a network requires a fixed image size or sides such as 8n + 1, which rule out whole tiles."""
     return model.fixed_image_size is not None or model.padding_remainder != 0
 
 
-def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
+def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence[StereoNetwork]) -> dict[str, Any]:
     """Return the SUP header entries that describe the attacked network or ensemble: names, weights and options."""
     from supcore.benchmark.runner import weights_hash
     from supcore.networks.guard.network import GuardedNetwork
@@ -267,9 +269,9 @@ def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence
 
 # ---- gradient-based attack -------------------------------------------------------------------------------------------
 def attack_by_gradients(
-    model: "StereoNetwork | Sequence[StereoNetwork]",
-    sup: "StereoPerturbation",
-    pairs: "StereoDataset",
+    model: StereoNetwork | Sequence[StereoNetwork],
+    sup: StereoPerturbation,
+    pairs: StereoDataset,
     options: SupOptions,
     output: Path,
     header: dict[str, Any],
@@ -308,8 +310,8 @@ def attack_by_gradients(
 
 
 def training_and_validation(
-    pairs: "StereoDataset", options: SupOptions, checkpoint: Path
-) -> tuple["StereoDataset", "StereoDataset"]:
+    pairs: StereoDataset, options: SupOptions, checkpoint: Path
+) -> tuple[StereoDataset, StereoDataset]:
     """Divide the pairs. Validation pairs that select the result are held out, unless there are too few pairs."""
     from supcore.attack.search_utils import evenly_spaced
     from supcore.attack.sup.reference_pairs import validation_indices
@@ -341,9 +343,9 @@ def refuse_options_of_gradients() -> None:
 
 
 def attack_by_stripes(
-    model: "StereoNetwork | Sequence[StereoNetwork]",
-    sup: "StereoPerturbation",
-    pairs: "StereoDataset",
+    model: StereoNetwork | Sequence[StereoNetwork],
+    sup: StereoPerturbation,
+    pairs: StereoDataset,
     predictions: int,
     seed: int,
     output: Path,

@@ -1,5 +1,7 @@
 """``supcore benchmark``: measure the robustness of a network or a defense."""
 
+from __future__ import annotations
+
 import hashlib
 import os
 import sys
@@ -264,7 +266,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
     return [unfinished_work(output.with_name(f"{name}.{number + 1}")) for number in range(count)]
 
 
-def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
+def _print(results: Sequence[BenchmarkResult], pairs: str) -> None:
     """Print the result table with its caveats and warnings. ``pairs`` describes the test pairs for the title."""
     from supcore.benchmark.network_names import with_guard
     from supcore.reporting.leaderboards.benchmark_table import for_terminal, printed, stored_rows
@@ -319,7 +321,7 @@ def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
             click.echo(f"\n{with_guard(result['target'], result)}: {smallest_in_words(result)}")
 
 
-def _print_proofs(result: "BenchmarkResult") -> None:
+def _print_proofs(result: BenchmarkResult) -> None:
     """Print each fold's errors per epsilon, largest epsilon first, with the commands that confirm the errors."""
     for point in reversed(result.get("curve", [])):
         for proof in point["proofs"]:

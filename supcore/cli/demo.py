@@ -29,7 +29,7 @@ def demo_overlays() -> list[str]:
         if "pathvars" in config or any(config["sups"].get(key) != value for key, value in _GRID.items()):
             return []
         has_shipped_networks = _has_shipped_networks(config)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):  # `supcore run` reports the problem
+    except OSError, ValueError, LookupError, TypeError, AttributeError:  # `supcore run` reports the problem
         return []
 
     part = read_yaml(shipped_file(_PART))["sups"]

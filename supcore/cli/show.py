@@ -1,5 +1,7 @@
 """``supcore show``: show the contents of a SUP file, or the effect of the SUP on a pair."""
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -82,7 +84,7 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
     say_written(f"Wrote {output}")
 
 
-def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
+def _facts(file: Path, sup: StereoPerturbation) -> dict[str, str]:
     """Return the header entries of a SUP file and the norms of its tiles, formatted for printing."""
     from supcore.evaluation.pair_hashes import HEADER
     from supcore.utils.files.tensors import is_safetensors, read_tensors
@@ -112,14 +114,14 @@ def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
     return facts
 
 
-def _picture_of_tiles(sup: "StereoPerturbation") -> "Figure":
+def _picture_of_tiles(sup: StereoPerturbation) -> Figure:
     """Plot the SUP's tiles and their frequency spectra."""
     from supcore.reporting.plots.pictures import sup_preview
 
     return sup_preview(sup.left.numpy(), sup.right.numpy(), sup.epsilon, image_size=sup.image_size)
 
 
-def _picture_of_attack(sup: "StereoPerturbation", given: PairOptions, network_arguments: dict[str, Any]) -> "Figure":
+def _picture_of_attack(sup: StereoPerturbation, given: PairOptions, network_arguments: dict[str, Any]) -> Figure:
     """Plot the first pair and its predicted disparity, without and with the SUP."""
     from supcore.reporting.plots.pictures import attack_picture
 

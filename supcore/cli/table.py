@@ -1,5 +1,7 @@
 """``supcore table``: format the results of a run as tables for a paper."""
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -127,7 +129,7 @@ def print_tables(
         say_written(f"Wrote {pluralize(len(matrices), 'table')} to {output}")
 
 
-def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Matrix]]":
+def _read_study(file: Path) -> tuple[Study, pd.DataFrame, Callable[[Matrix], Matrix]]:
     """Return the study that produced a CSV table, the rows to print, and a function that adds the run's notes.
 
     The study's settings and the run's display names are read from the metadata file next to the table. Other tables
@@ -167,7 +169,7 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Ma
         other_tables[name] = read_table(make_study(name, other_settings.get(name, {})), file.with_name(f"{name}.csv"))
     published = load_published(shipped_file("resources/published"))
 
-    def complete(matrix: "Matrix") -> "Matrix":
+    def complete(matrix: Matrix) -> Matrix:
         if not isinstance(study, Transfer | Ranking):
             matrix = Transfer("transfer", params.get("evaluation", {}))._with_evaluation(matrix)
         return matrix.with_note(note)

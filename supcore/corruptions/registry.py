@@ -4,7 +4,6 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from inspect import signature
 from itertools import product
 from typing import Any
 
@@ -13,7 +12,7 @@ import numpy as np
 from supcore.corruptions import effects, rig, sensor
 from supcore.corruptions.rig_faults import RIG_NAMES, is_rig, rig_magnitudes
 from supcore.errors import SupError
-from supcore.utils.imports import find_entry
+from supcore.utils.imports import find_entry, signature
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextvars import copy_context
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import cv2
 import numpy as np
@@ -38,8 +38,6 @@ from supcore.utils.validation.plausibility import report_failed_checks
 
 logger = logging.getLogger(__name__)
 
-Key = TypeVar("Key")
-Item = TypeVar("Item")
 FARTHEST = 65535  # the 16-bit value of a depth beyond the range of the file, such as that of the sky
 
 
@@ -334,7 +332,7 @@ def load_batches(
     return load(read_batch, batches, workers=workers)
 
 
-def load(read: Callable[[Key], Item], keys: Sequence[Key], *, workers: int = 0) -> Iterator[Item]:
+def load[Key, Item](read: Callable[[Key], Item], keys: Sequence[Key], *, workers: int = 0) -> Iterator[Item]:
     """Yield ``read(key)`` for each key, in order.
 
     Args:

@@ -66,7 +66,7 @@ def range_text(value_range: Sequence[float]) -> str:
     """
     try:
         low, high = map(float, value_range)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         low = high = math.nan
     if isinstance(value_range, str) or not 0 < high - low < math.inf:
         raise SupError(f"value_range {value_range!r}: must be two numbers, the lower one first; write [0, 4095]")

@@ -25,7 +25,7 @@ def known_contents(manifest: str | Path) -> Known:
     """Read the file hashes cached next to a manifest. Return an empty dict if the cache is missing or damaged."""
     try:
         hashes: Known = read_json(_record(manifest))["files"]
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return {}
     return hashes
 
@@ -77,7 +77,7 @@ def _hash(file: str, known: Known) -> str:
         return ""
     try:
         status = Path(file).stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         # `stat` raises ValueError for invalid file names.
         return MISSING
     if not stat.S_ISREG(status.st_mode):  # reading from a pipe could block forever

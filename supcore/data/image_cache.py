@@ -116,7 +116,7 @@ def _has_warning_of_levels(manifest: str | Path) -> bool:
         return any(
             TOPIC in warning for warning in read_json(Path(manifest).with_suffix(".json"))["settings"]["warnings"]
         )
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return False
 
 
@@ -192,7 +192,7 @@ def _read_description(folder: Path) -> dict[str, Any]:
     try:
         stored = read_json(folder / "cache.json")
         is_valid = stored["sha256"].keys() <= ARRAYS
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
         is_valid = False
     if not is_valid:
         raise _refusal(folder, "cache.json is missing or damaged")

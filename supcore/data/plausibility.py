@@ -4,7 +4,6 @@ import logging
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from multiprocessing.pool import ThreadPool
-from typing import TypeVar
 from weakref import WeakSet
 
 import numpy as np
@@ -44,7 +43,6 @@ NARROWEST = 32  # px; a narrower image is a small crop, whose disparities may ex
 _NOT_RECTIFIED = "the views are not rectified, since the same point has different rows in them; rectify them first"
 _FOR_DEPTH = "pass --focal-length and --baseline (focal_length and baseline in a configuration)"
 
-Finding = TypeVar("Finding")
 # A function that reads the views of a pair and its disparities in pixels, which are 0 where unknown.
 Read = Callable[[StereoSample], tuple[Image, Image, Map]]
 
@@ -139,7 +137,7 @@ def _spread(samples: Sequence[StereoSample], most: int) -> list[StereoSample]:
     return [samples[(2 * number + 1) * len(samples) // (2 * count)] for number in range(count)]
 
 
-def _of_most(findings: Sequence[Finding | None]) -> Finding | None:
+def _of_most[Finding](findings: Sequence[Finding | None]) -> Finding | None:
     """Return the finding that more than half of the pairs share, or None if there is no majority."""
     if not findings:
         return None

@@ -4,6 +4,8 @@ A :class:`Condition` describes one modification of the images. Its ``perturb`` f
 left and right views that are passed to the network.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -68,7 +70,7 @@ class Condition:
     seed: str = ""
     perturb: Perturb | None = None
     labels: Mapping[str, str] = field(default_factory=dict)
-    goal: "Goal | None" = None
+    goal: Goal | None = None
     against_itself: bool = False
 
 

@@ -3,6 +3,8 @@
 Entries specify their function by import path, so that planning a run can read this table without importing PyTorch.
 """
 
+from __future__ import annotations
+
 import math
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, field
@@ -45,7 +47,7 @@ class Metric:
         """The label with the unit."""
         return f"{self.label} ({self.unit})"
 
-    def __call__(self, disparity: "Tensor", reference: "Tensor", **mask: "Tensor") -> "Tensor":
+    def __call__(self, disparity: Tensor, reference: Tensor, **mask: Tensor) -> Tensor:
         """Compute the metric: N values for N×1×H×W disparities and references in pixels."""
         function = resolve_name(self.function)
         values: Tensor = function(disparity, reference, **self.options, **mask)

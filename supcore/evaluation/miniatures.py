@@ -84,7 +84,7 @@ def stored_miniature(architecture: str, options: Any) -> Miniature | None:
     """Call :func:`find_miniature` with unvalidated options from a file, and return None if they are malformed."""
     try:
         return find_miniature(architecture, options)
-    except (AttributeError, IndexError, TypeError):
+    except AttributeError, IndexError, TypeError:
         return None
 
 

@@ -1,6 +1,5 @@
 """The base class of all stereo networks: normalization, padding, cropping and prediction."""
 
-import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
@@ -49,9 +48,7 @@ class StereoOutput:
 
 
 # torch.export requires this registration. Do not change the serialized name: saved programs contain it.
-with warnings.catch_warnings():
-    warnings.simplefilter("ignore", FutureWarning)  # PyTorch 2.4 warns about its own function
-    torch.export.register_dataclass(StereoOutput, serialized_type_name="supcore.StereoOutput")
+torch.export.register_dataclass(StereoOutput, serialized_type_name="supcore.StereoOutput")
 
 
 class StereoNetwork(nn.Module, ABC):

@@ -163,13 +163,13 @@ def _queue_lines(process: subprocess.Popen[str], answers: SimpleQueue[str]) -> N
     answers.put("")
 
 
-def _end_program(process: subprocess.Popen[str], folder: "tempfile.TemporaryDirectory[str]") -> None:
+def _end_program(process: subprocess.Popen[str], folder: tempfile.TemporaryDirectory[str]) -> None:
     """Close the program's stdin, kill the program if it does not exit in time, and delete its temporary files."""
     assert process.stdin is not None
     try:
         process.stdin.close()
         process.wait(_SECONDS_TO_EXIT)
-    except (BrokenPipeError, subprocess.TimeoutExpired):
+    except BrokenPipeError, subprocess.TimeoutExpired:
         _kill(process)
         process.wait()
     folder.cleanup()

@@ -1,5 +1,7 @@
 """Check that a network's predictions for clean pairs are disparities in pixels, before metrics are computed."""
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -29,12 +31,12 @@ _REMEDY = (
 )
 
 
-def is_of_library(network: "StereoNetwork") -> bool:
+def is_of_library(network: StereoNetwork) -> bool:
     """Return whether supcore provides the network, so that its output is in pixels and has no "no match" markers."""
     return network.architecture in (*NETWORKS, *ZOO_NETWORKS)
 
 
-def network_name(network: "StereoNetwork") -> str:
+def network_name(network: StereoNetwork) -> str:
     """Return the name of a network for use in messages, such as ``network psmnet``."""
     return f"network {network.architecture or type(network).__name__}"
 

@@ -6,11 +6,10 @@ import sys
 from collections.abc import Mapping
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass
 from importlib.util import find_spec
-from inspect import signature
 from typing import Any, get_type_hints
 
 from supcore.errors import SupError, known_names
-from supcore.utils.imports import is_import_path
+from supcore.utils.imports import is_import_path, signature
 from supcore.utils.imports.source_files import located
 from supcore.utils.validation.options import as_annotated, check_options
 

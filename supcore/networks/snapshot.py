@@ -71,14 +71,14 @@ class Snapshot:
         for generator, state in self._generators:
             generator.set_state(state)
 
-    def equals(self, other: "Snapshot", ignored: frozenset[int] = frozenset()) -> bool:
+    def equals(self, other: Snapshot, ignored: frozenset[int] = frozenset()) -> bool:
         """Return whether two snapshots of one module have the same values, apart from the tensors with these ids."""
         tensors = [value for tensor, value in self._tensors if id(tensor) not in ignored]
         other_tensors = [value for tensor, value in other._tensors if id(tensor) not in ignored]
         arrays, other_arrays = ([values.tobytes() for _, values in each._arrays] for each in (self, other))
         if self._plain_values != other._plain_values or arrays != other_arrays or len(tensors) != len(other_tensors):
             return False
-        return all(map(_have_same_bytes, tensors, other_tensors))
+        return all(map(_have_same_bytes, tensors, other_tensors, strict=True))
 
 
 def _reachable(module: nn.Module) -> Iterator[Any]:

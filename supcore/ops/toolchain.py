@@ -59,7 +59,7 @@ def _version(command: list[str]) -> str:
     """Return a compiler's ``--version`` output, or an empty string if it cannot be run."""
     try:
         done = subprocess.run([*command, "--version"], capture_output=True, text=True, errors="replace", timeout=60)
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
     return done.stdout
 

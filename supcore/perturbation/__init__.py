@@ -75,7 +75,7 @@ class StereoPerturbation:
     @classmethod
     def random_signs(
         cls, size: Size, image_size: tuple[int, int], epsilon: float, generator: torch.Generator | None
-    ) -> "StereoPerturbation":
+    ) -> StereoPerturbation:
         """Create random noise as a baseline for SUPs: each element is +epsilon or -epsilon.
 
         If ``generator`` is None, the signs come from PyTorch's global random number generator.
@@ -110,7 +110,7 @@ class StereoPerturbation:
         fitted = self._fitted((left.shape[-2], left.shape[-1]))
         return fitted._apply(left, fitted.left), fitted._apply(right, fitted.right)
 
-    def _fitted(self, image_size: tuple[int, int]) -> "StereoPerturbation":
+    def _fitted(self, image_size: tuple[int, int]) -> StereoPerturbation:
         """Adapt a saved worst-case perturbation to ``image_size`` (H, W). Return other perturbations unchanged."""
         header = self._proof_header
         if header is None or image_size == self.image_size:
@@ -132,16 +132,16 @@ class StereoPerturbation:
         self.left = self.left.clamp(-self.epsilon, self.epsilon)
         self.right = self.right.clamp(-self.epsilon, self.epsilon)
 
-    def to(self, device: torch.device | str) -> "StereoPerturbation":
+    def to(self, device: torch.device | str) -> StereoPerturbation:
         """Move the tiles to a device, and return ``self``."""
         self.left, self.right = self.left.to(device), self.right.to(device)
         return self
 
-    def cuda(self) -> "StereoPerturbation":
+    def cuda(self) -> StereoPerturbation:
         """Move the tiles to the current GPU, and return ``self``."""
         return self.to("cuda")
 
-    def cpu(self) -> "StereoPerturbation":
+    def cpu(self) -> StereoPerturbation:
         """Move the tiles to the CPU, and return ``self``."""
         return self.to("cpu")
 
@@ -227,7 +227,7 @@ class StereoPerturbation:
     @classmethod
     def load(
         cls, path: str | Path, *, image_size: tuple[int, int] | None = None, epsilon: float | None = None
-    ) -> "StereoPerturbation":
+    ) -> StereoPerturbation:
         """Read a perturbation from a safetensors file with any suffix, or from a ``.pth`` file in the authors' format.
 
         Args:
@@ -265,9 +265,7 @@ class StereoPerturbation:
         return sup
 
     @classmethod
-    def from_tiles(
-        cls, left: Tensor, right: Tensor, image_size: tuple[int, int], epsilon: float
-    ) -> "StereoPerturbation":
+    def from_tiles(cls, left: Tensor, right: Tensor, image_size: tuple[int, int], epsilon: float) -> StereoPerturbation:
         """Create a perturbation from a left and a right tile, 3×h×w each."""
         if not (left.is_floating_point() and right.is_floating_point()):
             raise SupError(f"tiles are of {left.dtype} and {right.dtype}; save them as torch.float32")

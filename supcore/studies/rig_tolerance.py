@@ -137,7 +137,7 @@ class RigTolerance(DerivedStudy):
         if reference != "clean":
             cells["D1 (%)"] = table["d1"].map("{:.1f}".format)
         for fault in faults:
-            texts = map(_cell, table[fault.column], table[f"{fault.name}_mark"])
+            texts = map(_cell, table[fault.column], table[f"{fault.name}_mark"], strict=True)
             cells[_heading(fault)] = list(texts)
 
         name, attack = attack_words(source, size, epsilon)

@@ -60,7 +60,7 @@ def tall_sup(
             optimize_sup(
                 network, sup, given_pairs(training), given_pairs(validation), options, checkpoint=folder / "sup.pt"
             )
-        except (NoGradientError, NotFiniteError):
+        except NoGradientError, NotFiniteError:
             text = (
                 f"{network_name(network)}: has no usable gradient with respect to its images, so it is attacked only "
                 "with stripes and may be less robust than it appears; make its preprocessing differentiable"

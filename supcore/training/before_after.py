@@ -321,7 +321,7 @@ class DefenseCheck:
         )
         try:
             continued = continuation.run(report)
-        except (NoGradientError, NotFiniteError):
+        except NoGradientError, NotFiniteError:
             return errors, tiles, False  # the short attack has reported the missing gradient
         attacked = self._error_under(network, continued.tiles)
         if attacked > errors.attacked:

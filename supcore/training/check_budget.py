@@ -61,7 +61,7 @@ def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, ste
 
     # The work of a default training.
     default = default_settings(sum(parameter.numel() for parameter in network.parameters()))
-    crop_height, crop_width = map(min, CROP_SIZES[0], size)
+    crop_height, crop_width = map(min, CROP_SIZES[0], size, strict=True)
     training = default.steps * default.batch * crop_height * crop_width * training_step
     one_pause = ATTACK_STEPS * attack_step + PREDICTIONS_PER_ATTACK
     training += attack_count(default.steps) * one_pause * height * crop_width

@@ -43,7 +43,7 @@ class Shard:
     count: int = 1
 
     @classmethod
-    def current(cls) -> "Shard":
+    def current(cls) -> Shard:
         """Return the shard of the current process."""
         return cls(dist.get_rank(), dist.get_world_size()) if dist.is_initialized() else cls()
 
@@ -86,9 +86,7 @@ class Shard:
 SINGLE_PROCESS = Shard()
 
 
-def run_processes(
-    count: int, work: Callable[..., Any], network: nn.Module, *arguments: Any
-) -> Generator[Any, None, None]:
+def run_processes(count: int, work: Callable[..., Any], network: nn.Module, *arguments: Any) -> Generator[Any]:
     """Run ``work(network, *arguments, report)`` in ``count`` new processes; yield the arguments of rank 0's reports.
 
     Each process receives a copy of the network, its own GPU if the network is on a GPU, and a part of this process's

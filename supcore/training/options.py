@@ -143,7 +143,7 @@ class TrainingOptions:
         return self.freeze_batch_norm_from is not None and step >= unit * self.freeze_batch_norm_from
 
     @classmethod
-    def of_recipe(cls, recipe: Mapping[str, Any], **options: Any) -> "TrainingOptions":
+    def of_recipe(cls, recipe: Mapping[str, Any], **options: Any) -> TrainingOptions:
         """Build the options from a recipe in the configuration, plus the additional keyword ``options``."""
         rates = recipe.get("learning_rate")
         if rates is None:

@@ -1,12 +1,10 @@
 """Convert NumPy's numbers to Python's, so that arguments of either kind give the same results and files."""
 
 from dataclasses import fields
-from typing import Any, TypeVar, cast
-
-Value = TypeVar("Value")
+from typing import Any, cast
 
 
-def to_builtin(value: Value) -> Value:
+def to_builtin[Value](value: Value) -> Value:
     """Replace NumPy scalars with Python scalars, and NumPy vectors with tuples, also in lists, tuples and dictionaries.
 
     Examples:

@@ -394,7 +394,7 @@ class Invocation:
         if self.makes_results and self._workflow.local_exec and self.local_limit(resource) is None:
             self._workflow.register_resource(resource, limit)
 
-    def steer(self, decide: "_Decide") -> None:
+    def steer(self, decide: _Decide) -> None:
         """Register a callback that decides which jobs run once the graph is built. Call this from an input function.
 
         Args:
@@ -422,7 +422,7 @@ class Invocation:
         waiting = [prepare]
         self._at_event("RUN_INFO", lambda _: waiting.pop()() if waiting else None)
 
-    def after_each_job(self, finish: Callable[["PlannedJob"], None]) -> None:
+    def after_each_job(self, finish: Callable[[PlannedJob], None]) -> None:
         """Register a callback that runs for each successful job, after Snakemake has accepted its outputs."""
         jobs: dict[int, Any] = {}
 
@@ -434,7 +434,7 @@ class Invocation:
 
         self._at_event("JOB_FINISHED", find_job)
 
-    def around_each_job(self, start: Callable[["PlannedJob"], None], fail: Callable[["PlannedJob"], None]) -> None:
+    def around_each_job(self, start: Callable[[PlannedJob], None], fail: Callable[[PlannedJob], None]) -> None:
         """Register callbacks: ``start`` runs before a job's outputs are deleted, ``fail`` after its final failure."""
         told: set[tuple[str, Any]] = set()
 
@@ -464,7 +464,7 @@ class Invocation:
         LOGGER.filters[:] = [watch, *others]
 
     # The planned jobs, which are available from `after_planning` on.
-    def jobs(self) -> list["PlannedJob"]:
+    def jobs(self) -> list[PlannedJob]:
         """Return the jobs that will run, in topological order."""
         dag = self._workflow.dag
         return [PlannedJob(job, dag) for job in chain(*dag.toposorted(set(dag.needrun_jobs())))]
@@ -588,6 +588,6 @@ class PlannedJob:
         """Return the job's params, inputs and outputs in the form that its script receives."""
         return self._job.params, self._job.input._plainstrings(), self._job.output._plainstrings()
 
-    def dependents(self) -> list["PlannedJob"]:
+    def dependents(self) -> list[PlannedJob]:
         """Return this job and all jobs that depend on it, directly or indirectly."""
         return [PlannedJob(job, self._dag) for job in self._dag.bfs(self._dag.depending, self._job)]

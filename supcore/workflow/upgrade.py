@@ -95,7 +95,7 @@ def _release_of(result: Result) -> str:
     """Return the release that wrote a result, in a form that is safe in a file name. Default to the current one."""
     try:
         release = str(read_json(result.record_file)["versions"]["supcore"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return __version__
     return re.sub(r"[^\w.+]", "_", release)
 
@@ -138,7 +138,7 @@ def record_without_fingerprint(result: Result, contents: HashCache, file: Path |
     try:
         provenance = read_provenance(file or result.record_file)
         return None if "fingerprint" in provenance else _of_provenance(result, provenance, contents, file)
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
         return None
 
 
@@ -250,7 +250,7 @@ def _settings(stored: Mapping[str, Any], present: Mapping[str, Any]) -> dict[str
 def _with_todays_code(stored: Any, present: Any) -> Any:
     """The descriptions of networks without the hashes of their code up to 0.2.0, which cannot be compared."""
     if isinstance(stored, list) and isinstance(present, list) and len(stored) == len(present):
-        return list(map(_with_todays_code, stored, present))
+        return list(map(_with_todays_code, stored, present, strict=True))
     if not (isinstance(stored, dict) and isinstance(present, dict) and "architecture" in stored):
         return stored
     network = {name: value for name, value in stored.items() if name != "code"}

@@ -47,5 +47,5 @@ def test_links_of_a_page_lead_somewhere(page):
 def exists(name):
     try:
         return pkgutil.resolve_name(name) is not None
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False

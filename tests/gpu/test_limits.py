@@ -149,7 +149,7 @@ def test_sampling_in_parts_changes_no_value_and_no_gradient():
     for function in functions:
         with Limits(), SamplingInParts():
             found = results(function)
-        assert all(map(torch.equal, found, expected))
+        assert all(map(torch.equal, found, expected, strict=True))
 
 
 @pytest.mark.parametrize(

@@ -108,7 +108,7 @@ def test_the_checkpoint_of_a_removed_defense_is_kept_and_loads(release):
     assert "removed method universal; finish it with supcore 0.13.0" in defense.output
     assert checkpoint.read_bytes() == content
     original, unfinished = (load_pretrained("plain.py:Plain", file) for file in ("plain.pth", checkpoint))
-    assert not all(map(torch.equal, original.parameters(), unfinished.parameters()))
+    assert not all(map(torch.equal, original.parameters(), unfinished.parameters(), strict=True))
 
 
 @pytest.mark.workflow

@@ -102,21 +102,19 @@ def test_the_parts_of_the_lock_have_every_line_of_it(tmp_path):
     lock = REPOSITORY / "envs/requirements.lock"
     parts = runpy.run_path(str(REPOSITORY / "envs/install.py"))["divide"](lock, tmp_path)
     lines = "".join(file.read_text() for file in parts.values()).splitlines()
-    assert (len(parts), sorted(lines)) == (3, sorted(line for line in lock.read_text().splitlines() if line[0] != "#"))
+    assert (len(parts), sorted(lines)) == (4, sorted(line for line in lock.read_text().splitlines() if line[0] != "#"))
 
 
-def test_python_3_14_needs_a_compiler_before_anything_is_downloaded(tmp_path, monkeypatch):
-    unmet_requirement = runpy.run_path(str(REPOSITORY / "envs/install.py"))["unmet_requirement"]
-    for compiler, works in {str(tmp_path / "absent"): False, "false": False, "true": True}.items():
-        monkeypatch.setenv("CC", compiler)
-        assert ("C compiler" in str(unmet_requirement(tmp_path / "venv", (3, 14)))) != works
-        assert "C compiler" not in str(unmet_requirement(tmp_path / "venv", (3, 13)))
+def test_another_python_is_refused_before_anything_is_created(tmp_path, monkeypatch):
+    monkeypatch.setattr("platform.python_version", lambda: "3.15.1")
+    with pytest.raises(SystemExit, match=rf"need Python {OLDEST}, not 3\.15\.1"):
+        runpy.run_path(str(REPOSITORY / "envs/install.py"))["install"](tmp_path / "venv", "docs")
+    assert not any(tmp_path.iterdir())
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only there does PyTorch come with CUDA")
 def test_a_full_disk_stops_the_installation_before_it_creates_anything(tmp_path, monkeypatch):
     monkeypatch.delenv("SKIP_CHECKS", raising=False)
-    monkeypatch.setenv("CC", "true")
     monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(free=2e9))
     with pytest.raises(SystemExit, match=r"needs 7 GB of disk, but only 2\.0 GB"):
         runpy.run_path(str(REPOSITORY / "envs/install.py"))["install"](tmp_path / "venv", "requirements")

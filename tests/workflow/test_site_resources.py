@@ -140,7 +140,7 @@ def _options_of(rule, executor, attempt):
 @pytest.mark.parametrize("row", [["nothing", "", ""], *ROWS], ids=lambda row: row[0].replace("`", "")[:50])
 def test_jobs_ask_for_what_the_table_says(submitted, row):
     sets, *changes = row
-    expected = list(map(changed, UNCHANGED, changes))
+    expected = list(map(changed, UNCHANGED, changes, strict=True))
     for defaults, limits in settings_in(sets):
         assert submitted(defaults, limits) == expected, defaults
 

@@ -59,7 +59,7 @@ def mislead_costs(context: SearchContext, factor: float, generator: np.random.Ge
         Stage(_pixels_too_near, crop_size=(128, 256), steps=64, first_step=0.3, momentum=0.85),
     )
     aligned = _at_usual_disparity(context, generator)
-    tiles = torch.zeros(2, 1, *map(min, TILE, context.size))  # the tile values are in units of epsilon
+    tiles = torch.zeros(2, 1, *map(min, TILE, context.size, strict=True))  # the tile values are in units of epsilon
     results = []
     for stage in stages:
         velocity = torch.zeros_like(tiles)

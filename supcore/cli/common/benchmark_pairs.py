@@ -1,5 +1,7 @@
 """Select the benchmark pairs from the command-line options of ``benchmark`` and ``evaluate --fold``."""
 
+from __future__ import annotations
+
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
@@ -30,7 +32,7 @@ def check_benchmark_pairs(named: PairOptions, open_data: bool) -> None:
             raise click.UsageError(f"{name}: applies only to your own pairs; pass --left and --right.")
 
 
-def in_one_size(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset | None":
+def in_one_size(named: PairOptions, network_arguments: dict[str, Any]) -> StereoDataset | None:
     """Return the user's pairs, resized to ``--image-size`` or else cropped to the smallest pair; None without pairs."""
     from supcore.data.dataset import StereoDataset, cropped, whole_tiles
 
@@ -42,7 +44,7 @@ def in_one_size(named: PairOptions, network_arguments: dict[str, Any]) -> "Stere
     return pairs
 
 
-def pairs_of_fold(named: PairOptions, open_data: bool, fold: int, network_arguments: dict[str, Any]) -> "StereoDataset":
+def pairs_of_fold(named: PairOptions, open_data: bool, fold: int, network_arguments: dict[str, Any]) -> StereoDataset:
     """Return the test pairs of one benchmark fold under these options. Folds are numbered from 1."""
     from supcore.benchmark.open_data import PLACES, open_folds
     from supcore.benchmark.pairs import IMAGE_SIZE, SPLITS, divided, image_size_of, street_files

@@ -1,5 +1,7 @@
 """Find the pairs that the command line specifies: a dataset, or the user's image files."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -64,7 +66,7 @@ class PairOptions:
             for name in self.encoding:
                 log_line(f"Warning: --{name.replace('_', '-')} has no effect without --disparity")
 
-    def pairs(self, network_arguments: dict[str, Any], *, to_attack: bool = False) -> "StereoDataset":
+    def pairs(self, network_arguments: dict[str, Any], *, to_attack: bool = False) -> StereoDataset:
         """Find the pairs. The returned dataset's ``image_size`` is None if the pairs keep their original sizes.
 
         Args:
@@ -76,7 +78,7 @@ class PairOptions:
         self._tell_of_resizing(pairs)
         return pairs
 
-    def _find(self, network_arguments: dict[str, Any], to_attack: bool = False) -> "StereoDataset":
+    def _find(self, network_arguments: dict[str, Any], to_attack: bool = False) -> StereoDataset:
         from supcore.data.dataset import StereoDataset, find_pairs
 
         if self.dataset:
@@ -101,7 +103,7 @@ class PairOptions:
             raise click.UsageError("Give --left and --right, or --dataset.")
         return pairs
 
-    def _tell_of_resizing(self, pairs: "StereoDataset") -> None:
+    def _tell_of_resizing(self, pairs: StereoDataset) -> None:
         if pairs.image_size and is_resized(pairs):
             height, width = pairs.image_size
             remedy = "; use --image-size stored to keep their original size" if self.has_paper_size else ""
@@ -116,7 +118,7 @@ def take_pair_options(arguments: dict[str, Any]) -> PairOptions:
     return options
 
 
-def is_resized(pairs: "StereoDataset") -> bool:
+def is_resized(pairs: StereoDataset) -> bool:
     """Return whether any of the first ``SIZED_PAIRS`` pairs is resized when it is loaded."""
     from supcore.data.image_io import read_image_size
 

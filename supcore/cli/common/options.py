@@ -1,5 +1,7 @@
 """Options that several commands share."""
 
+from __future__ import annotations
+
 import json
 import os
 import re
@@ -83,7 +85,7 @@ class Epsilon(click.ParamType):
         try:
             numerator, _, denominator = str(value).partition("/")
             epsilon = float(numerator) / float(denominator or 1)
-        except (ValueError, ZeroDivisionError):
+        except ValueError, ZeroDivisionError:
             epsilon = 0.0
         if not 0 < epsilon <= 1:
             self.fail(f"{value!r}: not a number above 0 and up to 1; write 0.02 or 8/255", param, ctx)
@@ -340,7 +342,7 @@ def chosen_dataset(
     truth_options: Mapping[str, float] | None = None,
     to_attack: bool = False,
     stored_range: tuple[float, float] | None = None,
-) -> "StereoDataset":
+) -> StereoDataset:
     """Return the pairs selected by :func:`dataset_options`, by default at the paper's image size.
 
     ``cache`` is the download folder. The last three arguments are passed to
@@ -513,13 +515,13 @@ def chosen_network(
     key: str | None,
     cache: Path | None,
     device: str,
-    precision: "Precision" = "float32",
+    precision: Precision = "float32",
     as_published: bool = False,
     guard: str | None = None,
     *,
     trains: bool = False,
     only_predicts: bool = False,
-) -> "StereoNetwork":
+) -> StereoNetwork:
     """Load the network selected by :func:`network_options`, and move it to its device.
 
     The network is accelerated for predictions and attacks unless ``trains`` is set, because the acceleration would slow
@@ -563,7 +565,7 @@ def chosen_network(
 
 def chosen_networks(
     networks: Sequence[tuple[str, str | None]], options: tuple[str, ...], **shared: Any
-) -> list["StereoNetwork"]:
+) -> list[StereoNetwork]:
     """Load several networks, passing each the options that it accepts. An option that no network accepts is an error.
 
     Args:

@@ -1,5 +1,7 @@
 """Build the command lines stored in a benchmark result: to retrain the weights, rerun it, and confirm its errors."""
 
+from __future__ import annotations
+
 import shlex
 from contextlib import suppress
 from pathlib import Path
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
 COMMAND = "command"  # key of the command line in a weights file's header and in a rule's params
 
 
-def add_commands(row: "BenchmarkResult", network: str, weights: str | None, proofs: Path | None) -> None:
+def add_commands(row: BenchmarkResult, network: str, weights: str | None, proofs: Path | None) -> None:
     """Add the command lines that rerun and confirm a benchmark result, using the running command's options.
 
     Args:

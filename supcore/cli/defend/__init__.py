@@ -4,6 +4,8 @@ The command calls :func:`supcore.defend`. With ``--finished``, ``blend_weights``
 weights.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
@@ -226,7 +228,7 @@ def _written_before(output: Path, test: str) -> Iterator[None]:
         raise SystemExit(1) from None
 
 
-def _found_pairs(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset":
+def _found_pairs(named: PairOptions, network_arguments: dict[str, Any]) -> StereoDataset:
     """Return the pairs that the options specify."""
     from supcore.evaluation.published.paper_datasets import training_split
 

@@ -61,7 +61,7 @@ class HubSource:
     revision: Text = "main"  # a branch, a tag or a commit hash; only a commit hash guarantees unchanged files
 
     @classmethod
-    def of(cls, entry: Mapping[str, Any]) -> "HubSource":
+    def of(cls, entry: Mapping[str, Any]) -> HubSource:
         """Create a source from the keys ``hub``, ``file`` and ``revision`` of a YAML entry."""
         try:
             return cls(**{key: entry[key] for key in ("hub", "file", "revision") if key in entry})
@@ -72,7 +72,7 @@ class HubSource:
             raise SupError(message) from None
 
     @classmethod
-    def parse(cls, address: str) -> "HubSource":
+    def parse(cls, address: str) -> HubSource:
         """Parse a Hugging Face Hub address such as ``hf://me/stereo@v1/model.safetensors``."""
         parts = _ADDRESS.fullmatch(address)
         if parts is None or not unquote(address).isprintable():

@@ -19,6 +19,7 @@ from supcore.data import encodings
 from supcore.data.layouts import own, seven_views
 from supcore.data.pairing import Paths, match_pairs
 from supcore.errors import SupError
+from supcore.utils.imports import signature
 
 
 @dataclass(frozen=True)
@@ -58,7 +59,7 @@ class DatasetLayout:
     @property
     def options(self) -> dict[str, inspect.Parameter]:
         """The keyword parameters of ``pairs``, keyed by name."""
-        _root, *options = inspect.signature(self.pairs).parameters.values()
+        _root, *options = signature(self.pairs).parameters.values()
         return {option.name: option for option in options}
 
     def left_folders(self, options: Mapping[str, Any]) -> str:

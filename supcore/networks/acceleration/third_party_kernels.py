@@ -59,7 +59,7 @@ class ForeignKernels:
         with self._mode if self._is_usable[key] else nullcontext():
             return network.estimate(left, right, **options)
 
-    def _passes(self, trial: "_Trial") -> bool:
+    def _passes(self, trial: _Trial) -> bool:
         """Return whether the kernels pass the comparison with PyTorch. Only the first failure is logged."""
         try:
             plain = trial.run(nullcontext())
@@ -75,7 +75,7 @@ class ForeignKernels:
             logger.warning("%s: runs without our faster kernels, because with them %s", self.name, problem)
         return not problem
 
-    def _problem(self, trial: "_Trial", plain: "_Outcome") -> str | None:
+    def _problem(self, trial: _Trial, plain: _Outcome) -> str | None:
         """Return why the kernels should not be used (different results, or slower), or None if they pass."""
         fast = trial.run(self._mode)
         difference = float((fast.maps - plain.maps).abs().mean())

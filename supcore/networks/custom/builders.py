@@ -1,13 +1,12 @@
 """Build a user's network by name: a subclass of ``StereoNetwork``, or any callable that returns a module."""
 
-import inspect
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import torch
@@ -24,6 +23,7 @@ from supcore.networks.custom.repositories import Repository
 from supcore.networks.custom.shared_module import SharedModule, sources_of_classes
 from supcore.networks.custom.wrappers import forward_parameters, unwrapped
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
+from supcore.utils.imports import signature
 from supcore.utils.imports.code_hash import files_of_layers, own_code_hash
 from supcore.utils.imports.opened_files import noting_opened_files, opened_files
 from supcore.utils.imports.source_files import located, own_sources
@@ -37,7 +37,6 @@ _TRACED_OPERATORS = re.compile(
     rb"flex_attention|_higher_order_ops|torch\.(cond|while_loop)\b"
     rb"|from torch import (\([^)]*|[^\n]*)\b(cond|while_loop)\b"
 )
-Result = TypeVar("Result")
 
 
 def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
@@ -135,7 +134,7 @@ def own_class_and_options(name: str) -> tuple[type, list[str]]:
     def describe(builder: Any) -> tuple[type, list[str]]:
         if _is_subclass(builder):
             return builder, list(checked_classes(name, builder)[1].__dataclass_fields__)
-        return ModuleNetwork, [*inspect.signature(builder).parameters, *forward_arguments(name), *MODULE_OPTIONS]
+        return ModuleNetwork, [*signature(builder).parameters, *forward_arguments(name), *MODULE_OPTIONS]
 
     return _with_builder(name, describe)
 
@@ -148,7 +147,7 @@ def check_conventions(network: StereoNetwork) -> None:
         check_declarations(network)
 
 
-def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
+def _with_builder[Result](name: str, use: Callable[[Any], Result]) -> Result:
     """Import the class or function that ``name`` refers to, and return the result of calling ``use`` on it."""
     _, module_name = located(name)
     attribute = name.rpartition(":")[2]
@@ -203,16 +202,16 @@ def _around_module(
 ) -> ModuleNetwork:
     """Call the builder and wrap its module. The remaining options are conventions or ``forward`` arguments."""
     _, arguments = _divided(name, options)
-    signature = inspect.signature(builder)
-    takes_all = any(parameter.kind == parameter.VAR_KEYWORD for parameter in signature.parameters.values())
-    types = {key: parameter.annotation for key, parameter in signature.parameters.items()}
+    parameters = signature(builder).parameters
+    takes_all = any(parameter.kind == parameter.VAR_KEYWORD for parameter in parameters.values())
+    types = {key: parameter.annotation for key, parameter in parameters.items()}
     for_builder = {key: value for key, value in arguments.items() if takes_all or key in types}
     if not takes_all:
         for_builder = as_annotated(types, for_builder)
         check_options(f"network {name}", types, for_builder)
         arguments |= for_builder
     try:
-        signature.bind(**for_builder)
+        signature(builder).bind(**for_builder)
     except TypeError as error:
         raise SupError(
             f"network {name}: {error}; pass it as an option, or specify a function that passes it"

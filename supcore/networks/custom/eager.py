@@ -7,7 +7,6 @@ only done for users' modules.
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from importlib import import_module
 
 import torch
 
@@ -19,10 +18,7 @@ def running_eagerly() -> Iterator[None]:
     ``torch.compile(module)`` still returns its wrapper, so the names in a state dict do not change.
     """
     with ExitStack() as stack:
-        if hasattr(torch.compiler, "set_stance"):
-            # set_stance raises inside a compiled function. The caller is then deliberately compiling the network.
-            with suppress(RuntimeError):
-                stack.enter_context(torch.compiler.set_stance("force_eager"))
-        else:  # before PyTorch 2.6, eager mode is forced through the Dynamo configuration
-            stack.enter_context(import_module("torch._dynamo").config.patch(disable=True))
+        # set_stance raises inside a compiled function. The caller is then deliberately compiling the network.
+        with suppress(RuntimeError):
+            stack.enter_context(torch.compiler.set_stance("force_eager"))
         yield

@@ -66,7 +66,7 @@ class ModuleNetwork(StereoNetwork):
         self._is_complete = False
         self._has_gpu_branch_only = False
 
-    def train(self, mode: bool = True) -> "ModuleNetwork":
+    def train(self, mode: bool = True) -> ModuleNetwork:
         """Call the module's own ``eval()``; in training, set norm and dropout layers as its ``train()`` would.
 
         All other layers stay in evaluation mode, because many modules return different outputs in training mode.

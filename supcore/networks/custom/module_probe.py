@@ -190,7 +190,7 @@ class ProbedCode:
         try:
             output = self.run([torch.cat(views) for views in zip(*inputs, strict=True)])[reading.output]
             together = torch.cat([replace(reading, output=0).disparity([part], size) for part in output.chunk(2)])
-        except (CallError, IndexError):
+        except CallError, IndexError:
             return False
         return together.shape == alone.shape and bool((together - alone).abs().mean() <= MOST_DIFFERENCE_IN_A_BATCH)
 

@@ -11,21 +11,19 @@ from contextlib import contextmanager
 from importlib.machinery import PathFinder
 from pathlib import Path
 from types import ModuleType
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 
 from supcore.errors import SupError
 from supcore.utils.imports.edited_modules import forget_if_edited, modules_of, note_sources
 from supcore.utils.imports.source_files import is_installed, located
 
-Result = TypeVar("Result")
-
 
 class Repository:
     """The import state of a user's network: the folders that it added to ``sys.path``, and the modules it imported."""
 
-    _known: ClassVar[dict[tuple[Path, Path | None, str], "Repository"]] = {}
-    _present: ClassVar["Repository | None"] = None  # stays active after a call, so that pickling works
-    _running: ClassVar[list["Repository"]] = []
+    _known: ClassVar[dict[tuple[Path, Path | None, str], Repository]] = {}
+    _present: ClassVar[Repository | None] = None  # stays active after a call, so that pickling works
+    _running: ClassVar[list[Repository]] = []
 
     def __init__(self, folder: Path | None, module: str) -> None:
         self._folder = folder
@@ -36,18 +34,18 @@ class Repository:
         self._working: Path | None = None  # the working directory that the repository's code needed or changed to
 
     @classmethod
-    def of(cls, name: str) -> "Repository":
+    def of(cls, name: str) -> Repository:
         """Return the repository of the network ``name``."""
         return cls._at(*located(name))
 
     @classmethod
-    def _at(cls, folder: Path | None, module: str) -> "Repository":
+    def _at(cls, folder: Path | None, module: str) -> Repository:
         return cls._known.setdefault((Path.cwd(), folder, module), cls(folder, module))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Repository._at, (self._folder, self._module)
 
-    def load(self, use: Callable[[ModuleType], Result], sources: Collection[Path]) -> Result:
+    def load[Result](self, use: Callable[[ModuleType], Result], sources: Collection[Path]) -> Result:
         """Import the network's module, again if its code has been edited, and call ``use`` on it.
 
         Args:
@@ -63,7 +61,7 @@ class Repository:
             finally:
                 note_sources(modules_of(sources, self._modules).values())
 
-    def _without_namesakes(self, use: Callable[[ModuleType], Result]) -> Result:
+    def _without_namesakes[Result](self, use: Callable[[ModuleType], Result]) -> Result:
         """Call ``use`` on the module. Retry if a loaded module shadowed a module of the repository."""
         try:
             result = self._noting(use)
@@ -78,7 +76,7 @@ class Repository:
         self._modules.clear()
         return self._noting(use)
 
-    def at_home(self, function: Callable[[], Result], *, builds: bool = False) -> Result:
+    def at_home[Result](self, function: Callable[[], Result], *, builds: bool = False) -> Result:
         """Call repository code, whose paths may be relative to the current working directory or to the repository.
 
         If the call fails in one directory, it is retried in the other. Calls that do not build the network always start
@@ -95,7 +93,7 @@ class Repository:
                 raise
         return self._within(second, ours, function)
 
-    def _within(self, folder: Path, ours: Path, function: Callable[[], Result]) -> Result:
+    def _within[Result](self, folder: Path, ours: Path, function: Callable[[], Result]) -> Result:
         paths = list(sys.path)
         try:
             if folder != ours:
@@ -124,7 +122,7 @@ class Repository:
             if self._running:
                 self._running[-1]._become_present()
 
-    def _noting(self, use: Callable[[ModuleType], Result]) -> Result:
+    def _noting[Result](self, use: Callable[[ModuleType], Result]) -> Result:
         paths, names = list(sys.path), set(sys.modules)
         try:
             importlib.invalidate_caches()

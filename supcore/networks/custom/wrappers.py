@@ -8,6 +8,8 @@ from torch import nn
 from torch.nn.parallel import DistributedDataParallel
 from torch.optim.swa_utils import AveragedModel
 
+from supcore.utils.imports import signature
+
 
 def unwrapped(module: nn.Module) -> nn.Module:
     """Return the module inside any nesting of ``DataParallel``, ``DistributedDataParallel`` and ``torch.compile``."""
@@ -23,7 +25,7 @@ def forward_parameters(module: nn.Module) -> tuple[list[str], bool]:
     if type(module).forward is AveragedModel.forward:  # it passes all arguments on
         return forward_parameters(module.get_submodule("module"))
     try:
-        parameters = list(inspect.signature(module.forward).parameters.values())
+        parameters = list(signature(module.forward).parameters.values())
     except ValueError:  # compiled code has no signature
         return [], False
     positional = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)

@@ -53,10 +53,10 @@ class GuardedOutput(StereoOutput):
 def _of_main(name: str) -> Any:
     """Return a property that reads and writes an attribute of the main network."""
 
-    def read(guarded: "GuardedNetwork") -> Any:
+    def read(guarded: GuardedNetwork) -> Any:
         return getattr(guarded.main, name)
 
-    def write(guarded: "GuardedNetwork", value: Any) -> None:
+    def write(guarded: GuardedNetwork, value: Any) -> None:
         setattr(guarded.main, name, value)
 
     return property(read, write)

@@ -91,7 +91,7 @@ class FrozenBatchNorm2d(nn.BatchNorm2d):
         super().__init__(channels)
         self.eval()
 
-    def train(self, mode: bool = True) -> "FrozenBatchNorm2d":
+    def train(self, mode: bool = True) -> FrozenBatchNorm2d:
         """Stay in evaluation mode."""
         return super().train(False)
 

@@ -110,7 +110,7 @@ class UpdateBlock(nn.Module):
     only two ``levels`` are used.
     """
 
-    def __init__(self, encoder: "MotionEncoder", hidden: int, levels: int, scales: Sequence[str]) -> None:
+    def __init__(self, encoder: MotionEncoder, hidden: int, levels: int, scales: Sequence[str]) -> None:
         super().__init__()
         self.encoder = encoder
         self.grus = [f"gru{scale}" for scale in scales]

@@ -80,7 +80,7 @@ def find_candidates(path: str | Path, content: Any, key: str | None) -> list[Can
     return list(candidates.values())
 
 
-def _candidate(place: tuple[str, ...], value: Any, metadata: Any, modules: "_Modules") -> Candidate | None:
+def _candidate(place: tuple[str, ...], value: Any, metadata: Any, modules: _Modules) -> Candidate | None:
     """Return a value as a :class:`Candidate` if it is a state dict or a pickled module; otherwise None."""
     if _module_attributes(value) is not None:
         entries = modules.state_dict(value)

@@ -118,6 +118,6 @@ def _unpacked(path: str | Path, teacher: _State) -> tuple[dict[str, Tensor], dic
             state[name] = state[name].float() * state.pop(_SCALE.format(name))
         for name, original in header["copied"].items():
             state[name] = teacher[original].clone()
-    except (KeyError, AttributeError, RuntimeError):
+    except KeyError, AttributeError, RuntimeError:
         raise SupError(f"{path}: was not distilled from this teacher; restore it, or reinstall supcore") from None
     return state, {key: value for key, value in header.items() if key not in ("format", BASE, "copied")}

@@ -1,5 +1,7 @@
 """Load a network with its weights: bundled demo weights, pretrained weights, or a file."""
 
+from __future__ import annotations
+
 import logging
 import os
 from dataclasses import replace
@@ -32,7 +34,7 @@ def load_pretrained(
     key: str | None = None,
     prefix: str = "",
     **options: Any,
-) -> "StereoNetwork":
+) -> StereoNetwork:
     """Build a network and load its weights, in evaluation mode on the CPU.
 
     Args:
@@ -105,7 +107,7 @@ def verify_hash(weights: str | Path) -> None:
     provenance = Path(weights).with_suffix(".json")
     try:
         stated = read_json(provenance)["artifacts"]["weights"]["sha256"]
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return  # the metadata file is missing, or describes another file
     if is_sha256(stated) and sha256(weights) != stated:
         raise SupError(f"{weights}: does not match {provenance}; download both files again")

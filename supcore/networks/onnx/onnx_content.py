@@ -22,7 +22,7 @@ def read_graph(path: Path) -> onnx.ModelProto:
         content = path.read_bytes()
     try:
         model = onnx.ModelProto.FromString(content)
-    except (DecodeError, RecursionError):
+    except DecodeError, RecursionError:
         model = onnx.ModelProto()
     if not model.graph.node or not model.graph.output:
         raise SupError(f"{path}: is damaged or not an ONNX file; export or download it again")

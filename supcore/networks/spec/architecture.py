@@ -23,12 +23,12 @@ class Architecture:
     name: str
 
     @classmethod
-    def of(cls, network: Any) -> "Architecture":
+    def of(cls, network: Any) -> Architecture:
         """Return the architecture of a built network. Its name is empty if the network was not built by name."""
         return cls(getattr(network, "architecture", None) or "")
 
     @classmethod
-    def split(cls, text: str) -> tuple["Architecture", str]:
+    def split(cls, text: str) -> tuple[Architecture, str]:
         """Split a text of the form ``NAME`` or ``NAME (REMARK)``. The path of an ONNX file may contain parentheses."""
         start = text.find(" (", max(text.find(".onnx ("), 0))
         if start < 0 or not text.endswith(")"):

@@ -21,7 +21,7 @@ def read_entries(stream: BinaryIO) -> tuple[dict[str, Any], dict[str, Any]] | No
     try:
         entries = json.loads(stream.read(length))
         metadata = json.loads(entries.pop("__metadata__")["supcore"])
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         return None
     return (metadata, entries) if isinstance(metadata, dict) else None
 

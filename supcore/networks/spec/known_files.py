@@ -1,5 +1,7 @@
 """Recognize pretrained weights in a file that is given by path. These weights need specific network options."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
@@ -26,7 +28,7 @@ class KnownFile:
         is_certain: False if the file was recognized only by the name under which the weights were published.
     """
 
-    entry: "WeightsEntry"
+    entry: WeightsEntry
     is_certain: bool = True
 
     @property
@@ -46,7 +48,7 @@ def unpacked_name(architecture: Architecture, weights: str) -> str:
 def recognize(
     path: Path,
     architecture: Architecture,
-    registry: "Registry",
+    registry: Registry,
     *,
     by_name: bool = True,
     has_tensors: HasTensors | None = None,
@@ -81,7 +83,7 @@ def recognize(
     return _by_published_name(path, releases.values())
 
 
-def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
+def recognize_onnx(path: Path, registry: Registry) -> KnownFile | None:
     """Identify the pretrained weights in an ONNX file; return None if they are unknown."""
     if not path.is_file():
         return None
@@ -100,7 +102,7 @@ def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
     return None
 
 
-def recognize_by_hash(path: Path, architecture: Architecture, registry: "Registry") -> "WeightsEntry | None":
+def recognize_by_hash(path: Path, architecture: Architecture, registry: Registry) -> WeightsEntry | None:
     """Return the pretrained weights that have the hash of an existing file, or None.
 
     The weights may be listed for another architecture, because users also load them into the authors' own code.
@@ -120,7 +122,7 @@ def recognize_by_hash(path: Path, architecture: Architecture, registry: "Registr
     return next((entry for entry in candidates if digest.startswith(_hashes(entry))), None)
 
 
-def _by_published_name(path: Path, entries: Iterable["WeightsEntry"]) -> KnownFile | None:
+def _by_published_name(path: Path, entries: Iterable[WeightsEntry]) -> KnownFile | None:
     """Identify pretrained weights without a known hash by the file name under which they were published."""
     # In the name of a download from the Hugging Face Hub, two hyphens replace each slash of the address.
     ending = f"/{path.absolute().as_posix().replace('--', '/')}"
@@ -131,7 +133,7 @@ def _by_published_name(path: Path, entries: Iterable["WeightsEntry"]) -> KnownFi
     return None
 
 
-def _published_names(origin: "Origin") -> list[str]:
+def _published_names(origin: Origin) -> list[str]:
     """Return the file names that a user's copy of a checkpoint may have; empty if the checkpoint's hash is known."""
     if origin.member:
         return [PurePosixPath(origin.member).name]
@@ -144,7 +146,7 @@ def _published_names(origin: "Origin") -> list[str]:
     return list(filter(None, [file.name, file.published_as, on_hub, in_address]))
 
 
-def _hashes(entry: "WeightsEntry") -> tuple[str, ...]:
+def _hashes(entry: WeightsEntry) -> tuple[str, ...]:
     """Return the known SHA-256 hashes of a checkpoint and of its downloads, excluding archives."""
     hashes = [entry.sha256, *(origin.file.sha256 for origin in entry.origins if not origin.member)]
     return tuple(filter(None, hashes))

@@ -1,5 +1,7 @@
 """Metadata stored on a loaded network: the header of its weights file, and the options that the user has set."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
@@ -40,7 +42,7 @@ class WeightsOrigin:
     command: str | None = None
 
     @classmethod
-    def from_header(cls, header: Mapping[str, Any]) -> "WeightsOrigin":
+    def from_header(cls, header: Mapping[str, Any]) -> WeightsOrigin:
         """Select the known entries of a header. Entries of a wrong type are ignored, since anyone may write a file."""
         entries: dict[str, Any] = {}
         for attribute in fields(cls):
@@ -66,23 +68,23 @@ _TYPES: dict[str, Any] = {
 }
 
 
-def origin_of(network: "nn.Module") -> WeightsOrigin:
+def origin_of(network: nn.Module) -> WeightsOrigin:
     """Return the origin of the weights that were last loaded into a module; all defaults if none were loaded."""
     return WeightsOrigin(**vars(network).get(_ATTRIBUTE, {}))
 
 
-def record_origin(network: "nn.Module", origin: WeightsOrigin, **changes: Any) -> None:
+def record_origin(network: nn.Module, origin: WeightsOrigin, **changes: Any) -> None:
     """Store an origin on a module, with ``changes`` to its attributes."""
     # Store a plain dict, so that a pickled module can be loaded without this class.
     vars(network)[_ATTRIBUTE] = dict(vars(replace(origin, **changes)))
 
 
-def chosen_options(network: "nn.Module") -> list[str]:
+def chosen_options(network: nn.Module) -> list[str]:
     """The names of the options that the user has set for a network; empty if it was not built by name."""
     return list(vars(network).get(_CHOSEN, ()))
 
 
-def record_chosen_options(network: "nn.Module", options: Mapping[str, Any]) -> None:
+def record_chosen_options(network: nn.Module, options: Mapping[str, Any]) -> None:
     """Store on a network which options the user has set. They take precedence over those of any weights."""
     vars(network)[_CHOSEN] = sorted(with_arguments(options))
 

@@ -1,5 +1,7 @@
 """Where the weights of a network come from: the meaning of ``--weights``, and of an entry in a configuration."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
@@ -62,7 +64,7 @@ class LazyRegistry:
         self._path = path
 
     @cached_property
-    def registry(self) -> "Registry":
+    def registry(self) -> Registry:
         """The parsed registry file."""
         from supcore.data.download.registry import load_registry
 
@@ -72,7 +74,7 @@ class LazyRegistry:
         """The names of the weights that are listed for an architecture."""
         return list(self.registry.weights.get(architecture.name, {}))
 
-    def entry(self, architecture: Architecture, weights: Weights) -> "WeightsEntry":
+    def entry(self, architecture: Architecture, weights: Weights) -> WeightsEntry:
         """Return the registry entry of pretrained weights.
 
         Raises:

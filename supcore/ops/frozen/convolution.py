@@ -89,7 +89,7 @@ class FrozenConvolution:
         return choose_method(self.weight, self.stride, self.dilation)
 
     @cached_property
-    def adjoint(self) -> "FrozenConvolution":
+    def adjoint(self) -> FrozenConvolution:
         """The adjoint convolution, which maps the output gradient to the input gradient."""
         return replace(self, weight=self.weight.transpose(0, 1), bias=None, is_transposed=not self.is_transposed)
 
@@ -134,7 +134,7 @@ class FrozenConvolution:
         return self.weight.new_empty((batch * math.prod(size) // joined, vectors), dtype=torch.int16)
 
     @cached_property
-    def _plans(self) -> dict[int, "_Plan"]:
+    def _plans(self) -> dict[int, _Plan]:
         """Cache of packed weights and sizes, keyed by the number of output pixels that share a SIMD vector."""
         return {}
 
@@ -146,7 +146,7 @@ class FrozenConvolution:
         most = max(1, LANES[self.instructions] // len(self.weight))
         return math.gcd(width, 2 ** int(math.log2(most)))
 
-    def _plan(self, joined: int) -> "_Plan":
+    def _plan(self, joined: int) -> _Plan:
         """Return the cached packed weight, bias and sizes for ``joined`` output pixels per SIMD vector."""
         if joined in self._plans:
             return self._plans[joined]

@@ -1,5 +1,7 @@
 """Render the HTML pages of a run and the short summary of its results."""
 
+from __future__ import annotations
+
 import base64
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -221,14 +223,14 @@ def landing_page(
     claims: pd.DataFrame,
     *,
     featured: Mapping[str, Any] | None,
-    scenes: "Mapping[str, Scene]",
+    scenes: Mapping[str, Scene],
     pictures: Mapping[str, str | Path | None],
     resists: Sequence[tuple[str, str, str | Path]],
     failed_attacks: Sequence[str] = (),
     experiment: str | None = None,
-    rankings: "Sequence[Matrix]" = (),
-    matrices: "Sequence[Matrix]" = (),
-    tolerances: "Sequence[Matrix]" = (),
+    rankings: Sequence[Matrix] = (),
+    matrices: Sequence[Matrix] = (),
+    tolerances: Sequence[Matrix] = (),
     rig_figures: Sequence[str | Path] = (),
     protocol: str = "",
     caveat: str = "",

@@ -137,17 +137,17 @@ def _errors(
     }
 
 
-def _largest(errors: "pd.Series[float]") -> float | None:
+def _largest(errors: pd.Series[float]) -> float | None:
     """Return the largest error, or None if ``errors`` is empty."""
     return float(errors.max()) if len(errors) else None
 
 
-def _strongest(sups: pd.DataFrame, metric: str = "d1") -> "pd.Series[Any]":
+def _strongest(sups: pd.DataFrame, metric: str = "d1") -> pd.Series[Any]:
     """Return the row of the SUP with the largest error."""
     return sups.sort_values(f"{metric}_mean", kind="stable").iloc[-1]
 
 
-def _interval(sup: "pd.Series[Any]", metric: str = "d1") -> list[float] | None:
+def _interval(sup: pd.Series[Any], metric: str = "d1") -> list[float] | None:
     """Return the confidence interval of a SUP's error, or None if there are too few images."""
     ends = sup[[f"{metric}_ci_low", f"{metric}_ci_high"]]
     if ends.isna().any():
@@ -155,7 +155,7 @@ def _interval(sup: "pd.Series[Any]", metric: str = "d1") -> list[float] | None:
     return [float(end) for end in ends]
 
 
-def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: "pd.Series[float]") -> list[str]:
+def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: pd.Series[float]) -> list[str]:
     """Return a warning if the white-box SUPs barely beat noise or lose to stripes, which suggests gradient masking.
 
     Args:

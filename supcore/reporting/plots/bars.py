@@ -195,7 +195,7 @@ def _has_published(rows: pd.DataFrame, metric: str) -> bool:
 
 
 def _draw_series(
-    axes: Axes, rows: pd.DataFrame, positions: "pd.Series[float]", metric: str, numbers: bool, **look: Any
+    axes: Axes, rows: pd.DataFrame, positions: pd.Series[float], metric: str, numbers: bool, **look: Any
 ) -> None:
     """Draw one bar per group, with its interval, the published value and, optionally, a numeric label."""
     mean = rows[f"{metric}_mean"] if f"{metric}_mean" in rows else rows[metric]
@@ -305,7 +305,7 @@ def _heatmap_note(rows: pd.DataFrame, metric: str) -> str:
     return " ".join(sentences)
 
 
-def _cell_texts(rows: pd.DataFrame, metric: str) -> "pd.Series[str]":
+def _cell_texts(rows: pd.DataFrame, metric: str) -> pd.Series[str]:
     """Format each row's mean, followed by its standard deviation over seeds and published value, where available."""
     texts = rows[f"{metric}_mean"].map("{:.1f}".format)
     further_lines = {f"{metric}_seed_std": "\n±{:.1f}", f"published_{metric}": "\n({:.1f})"}

@@ -325,7 +325,7 @@ def _with_baselines(errors: pd.DataFrame) -> pd.DataFrame:
     return pd.concat([errors, *baselines], ignore_index=True)
 
 
-def _over_trainings(matrices: "pd.Series[Any]", trainings: "pd.Series[str]") -> np.ndarray | None:
+def _over_trainings(matrices: pd.Series[Any], trainings: pd.Series[str]) -> np.ndarray | None:
     """Combine error matrices to seeds×images, or to training runs×seeds×images. Return None if any is missing.
 
     SUPs from several networks of one architecture are treated as additional seeds, not as additional training runs.

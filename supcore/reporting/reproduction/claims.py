@@ -302,16 +302,16 @@ def _queried(errors: pd.DataFrame, condition: str) -> pd.DataFrame:
     return errors.loc[is_chosen, :]
 
 
-def _preferring(pairs: pd.DataFrame, is_better: "pd.Series[bool]") -> pd.DataFrame:
+def _preferring(pairs: pd.DataFrame, is_better: pd.Series[bool]) -> pd.DataFrame:
     return pairs[is_better] if is_better.any() else pairs
 
 
-def _are_published(pairs: pd.DataFrame) -> "pd.Series[bool]":
+def _are_published(pairs: pd.DataFrame) -> pd.Series[bool]:
     """Return a mask of the pairs in which both networks have the published layers and widths."""
     return (pairs["networks"] == PUBLISHED) & (pairs["networks_less"] == PUBLISHED)
 
 
-def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
+def _obstacles(claim: Claim, pairs: pd.DataFrame) -> pd.Series[str]:
     """Return the reason why each pair is not valid evidence, or "". Miniatures and image counts are not checked."""
     has_few_trainings = pd.Series(False, pairs.index)
     # Only the claims about architectures and about fine-tuning use a measure other than "difference".
@@ -331,7 +331,7 @@ def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
     return pd.Series(reasons, pairs.index, dtype=str)
 
 
-def _have_like(claim: Claim, pairs: pd.DataFrame, others: pd.DataFrame) -> "pd.Series[bool]":
+def _have_like(claim: Claim, pairs: pd.DataFrame, others: pd.DataFrame) -> pd.Series[bool]:
     """Return a mask of the pairs that match a pair in ``others`` in epsilon, reference and kind of attack."""
     key = ["epsilon", "reference", *claim.like]
     known = set(others[key].itertuples(index=False))

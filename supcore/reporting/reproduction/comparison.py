@@ -99,7 +99,7 @@ def compare(
     return rows.reindex(columns=COLUMNS)
 
 
-def is_finetuned(rows: pd.DataFrame, networks: Collection[str]) -> "pd.Series[bool]":
+def is_finetuned(rows: pd.DataFrame, networks: Collection[str]) -> pd.Series[bool]:
     """Return a mask of the rows whose target or SUP source is a fine-tuned version of one of ``networks``.
 
     Args:
@@ -119,7 +119,7 @@ def _published_clean_errors(rows: pd.DataFrame) -> dict[Any, float]:
     return clean.drop_duplicates(_CLEAN_KEY).set_index(_CLEAN_KEY)["published"].to_dict()
 
 
-def _is_one_sup(rows: pd.DataFrame, released: Collection[str]) -> "pd.Series[bool]":
+def _is_one_sup(rows: pd.DataFrame, released: Collection[str]) -> pd.Series[bool]:
     """Return a mask of the errors measured with a single SUP, whose variation over seeds is therefore unknown.
 
     The authors' published SUPs are exempt, because the published errors were measured with the same SUPs.

@@ -99,7 +99,7 @@ def verdict_on(ours: Estimate, published: float) -> tuple[str, str]:
     return "inconclusive", ""
 
 
-def _by_network(comparisons: Sequence[Comparison], measure: Measure) -> dict[str, "_Contrast"]:
+def _by_network(comparisons: Sequence[Comparison], measure: Measure) -> dict[str, _Contrast]:
     """Group the comparisons by evaluated network, and return one contrast per network."""
     grouped = defaultdict(list)
     for comparison in comparisons:

@@ -103,7 +103,7 @@ def _highest(metric: str) -> float:
 def sort_table(table: pd.DataFrame, key: Sequence[str]) -> pd.DataFrame:
     """Sort a table by the key columns. Columns with names, such as networks, are sorted in display order."""
 
-    def ranks(column: "pd.Series[Any]") -> "pd.Series[Any]":
+    def ranks(column: pd.Series[Any]) -> pd.Series[Any]:
         if column.name not in SORT_KEYS:
             return column
         values = sorted(set(column), key=SORT_KEYS[str(column.name)])

@@ -132,7 +132,7 @@ class Matrix:
     # Words that are printed in parentheses after the names of some rows.
     _remarks: Mapping[str, str] = field(default_factory=dict, repr=False)
 
-    def with_note(self, note: str) -> "Matrix":
+    def with_note(self, note: str) -> Matrix:
         """Return the matrix with ``note`` appended to the note below the table. An empty ``note`` changes nothing."""
         if not note:
             return self
@@ -140,7 +140,7 @@ class Matrix:
         numbers = self.numbers and replace(self.numbers, counts=f"{self.numbers.counts} {note}")
         return replace(self, caption=f"{self.caption} {note}", numbers=numbers, _title=title)
 
-    def _with_title(self, title: str) -> "Matrix":
+    def _with_title(self, title: str) -> Matrix:
         """Return the matrix with another caption and the same note."""
         _, note = self._split_caption()
         numbers = self.numbers and replace(self.numbers, title=title)
@@ -292,7 +292,7 @@ def distinct(shown: pd.DataFrame, column: str) -> list[str]:
     return sorted(values, key=SORT_KEYS[column]) if column in SORT_KEYS else values
 
 
-def count_range(counts: "pd.Series[int]") -> str:
+def count_range(counts: pd.Series[int]) -> str:
     """Format the range of the counts, such as "10 to 20", or a single number if all counts are equal."""
     lowest = counts.min()
     highest = counts.max()

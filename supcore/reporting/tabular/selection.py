@@ -50,7 +50,7 @@ def groups(table: pd.DataFrame, columns: Sequence[str]) -> Iterator[tuple[Any, p
     yield from table.groupby(list(columns), sort=False)
 
 
-def is_attack(table: pd.DataFrame) -> "pd.Series[bool]":
+def is_attack(table: pd.DataFrame) -> pd.Series[bool]:
     """Return a mask of the rows measured under a SUP, rather than on clean images or under random noise."""
     return ~table["source"].isin([CLEAN, NOISE])
 
@@ -281,7 +281,7 @@ def chosen_scenes(clean: pd.DataFrame, attacked: pd.DataFrame, sup: Mapping[str,
     return {MEDIAN: _scene(lower_median, clean), WORST: _scene(ranked.iloc[-1], clean)}
 
 
-def _scene(attacked: "pd.Series[Any]", clean: pd.DataFrame) -> Scene:
+def _scene(attacked: pd.Series[Any], clean: pd.DataFrame) -> Scene:
     """Build a :class:`Scene` from one attacked image's errors, adding the clean error of the same image."""
     same_image = clean[(clean["image"] == attacked["image"]) & (clean["reference"] == attacked["reference"])]
     clean_error = float(same_image["d1"].iloc[0]) if len(same_image) else None

@@ -100,5 +100,5 @@ def _read_label(file: Path) -> Tensor:
     """Read a 1×H×W disparity map in pixels, where 0 means no label."""
     try:
         return load_file(file)["disparity"]
-    except (SafetensorError, KeyError):
+    except SafetensorError, KeyError:
         raise SupError(f"{file}: not a valid label file; delete it so that the teacher relabels this pair") from None

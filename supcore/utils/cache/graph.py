@@ -74,7 +74,7 @@ class JobNode:
         recipe: a hash of the settings of this node and of all upstream nodes.
     """
 
-    def __init__(self, job: Job, result: Result, nodes: Mapping[str, "JobNode"], stored: list[Copy]) -> None:
+    def __init__(self, job: Job, result: Result, nodes: Mapping[str, JobNode], stored: list[Copy]) -> None:
         self.job = job
         self.result = result
         self.stored = stored

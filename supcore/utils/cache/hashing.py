@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from supcore.utils.files import read_json, sha256
 
@@ -23,7 +23,6 @@ SCRATCH = Path(".snakemake/supcore")
 _LARGE_BYTES = 2**18  # hashing a smaller file is as fast as reading its cached hash
 _SETTLED_NS = 2 * 10**9  # a newer file could change again without getting a different timestamp
 
-Value = TypeVar("Value")
 # A custom hash function. Its arguments are the file, the original path (if the file is a copy), and the hash cache.
 Reader = Callable[[Path, str, "HashCache"], str | None]
 
@@ -44,7 +43,7 @@ class HashCache:
         self._hashes: dict[str, str | None] = {}
         self._values: dict[Hashable, Any] = {}
 
-    def anew(self) -> "HashCache":
+    def anew(self) -> HashCache:
         """Return an empty hash cache that uses the same custom hash functions and file substitutions."""
         later = HashCache(self.may_write)
         later.readers = self.readers
@@ -72,7 +71,7 @@ class HashCache:
         self._hashes.pop(path, None)
         self._values.pop(path, None)
 
-    def once(self, key: Hashable, find: Callable[[], Value]) -> Value:
+    def once[Value](self, key: Hashable, find: Callable[[], Value]) -> Value:
         """Return the cached value of ``key``, calling ``find`` on first use. :meth:`forget` clears path keys."""
         if key not in self._values:
             self._values[key] = find()
@@ -137,5 +136,5 @@ def recall(subject: str) -> Any:
     """Return the values that :func:`note` stored for ``subject``, or None if the file is missing or incomplete."""
     try:
         return read_json(note_file(subject))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None

@@ -75,7 +75,7 @@ class Kind:
         """Return the hashes of the outputs, reading the outputs or their copies from the paths in ``places``."""
         hashes = {}
         for name, paths in result.outputs.items():
-            hashes[name] = list(map(hash_cache.of, places[name], paths))
+            hashes[name] = list(map(hash_cache.of, places[name], paths, strict=True))
         return hashes
 
     def opened(self, result: Result) -> dict[str, str]:

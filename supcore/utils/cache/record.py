@@ -47,7 +47,7 @@ class Record:
         """Return the record as a JSON-serializable dict, omitting empty optional entries."""
         return {name: value for name, value in asdict(self).items() if value or name in ("settings", "inputs")}
 
-    def with_hashes(self, present: "Record") -> "Record":
+    def with_hashes(self, present: Record) -> Record:
         """Return the record in the current format, updated with the hashes in ``present`` of all existing files."""
         inputs = _filled(present.inputs, self.inputs)
         return replace(self, inputs=inputs, outputs=_filled(present.outputs, self.outputs), format=FORMAT)
@@ -57,7 +57,7 @@ def read_record(file: Path) -> Record | None:
     """Read the provenance record from a JSON file. Return None if it is missing or damaged."""
     try:
         return Record(**read_json(file)["fingerprint"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 

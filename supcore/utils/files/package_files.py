@@ -2,11 +2,8 @@
 
 import os
 from pathlib import Path
-from typing import TypeVar
 
 from supcore.errors import SupError
-
-AnyPath = TypeVar("AnyPath", str, Path)
 
 _PACKAGE = Path(__file__).resolve().parents[2]
 _COPIES = _PACKAGE / "shipped_files"  # exists only in a wheel; created by setup.py
@@ -28,7 +25,7 @@ def shipped_file(path: str) -> Path:
     return file
 
 
-def resolve_path(path: AnyPath) -> AnyPath:
+def resolve_path[AnyPath: (str, Path)](path: AnyPath) -> AnyPath:
     """Expand a path, falling back to the library's file of that name if the working directory has no such file.
 
     Args:
@@ -52,7 +49,7 @@ def expanded(path: str) -> str:
     return os.path.expanduser(os.path.expandvars(path))  # noqa: PTH111, Path.expanduser fails for unknown users
 
 
-def portable_path(path: AnyPath) -> AnyPath:
+def portable_path[AnyPath: (str, Path)](path: AnyPath) -> AnyPath:
     """Return the path to store in results: relative to the repository if the file is distributed with the library."""
     if not Path(path).is_relative_to(SHIPPED):
         return path

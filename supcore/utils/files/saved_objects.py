@@ -331,7 +331,7 @@ def _simple_sizes(sizes: Any) -> list[int]:
 def allowed_names() -> dict[str, Any]:
     """Return the full allowlist, including the classes that the user registered with PyTorch's ``add_safe_globals``."""
     names = _settings() | _numpy_scalars()
-    for entry in getattr(torch.serialization, "get_safe_globals", list)():
+    for entry in torch.serialization.get_safe_globals():
         value, name = entry if isinstance(entry, tuple) else (entry, f"{entry.__module__}.{entry.__qualname__}")
         names[name] = value
     return names | _of_pytorch()

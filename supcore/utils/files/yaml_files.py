@@ -37,7 +37,7 @@ class _Loader(yaml.SafeLoader):
     def construct_object(self, node: yaml.Node, deep: bool = False) -> Any:
         try:
             return super().construct_object(node, deep)
-        except (yaml.YAMLError, RecursionError):
+        except yaml.YAMLError, RecursionError:
             raise
         except Exception as error:  # a value that is invalid for its tag can raise almost any exception
             # The last part of a YAML tag is the type name, such as `timestamp`.

@@ -6,20 +6,27 @@ a workflow, and ``code_hash`` finds the source files of an instantiated network.
 
 import ast
 import hashlib
+import inspect
 import re
 import sys
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec, resolve_name
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from supcore.errors import SupError, known_names
 from supcore.utils.files.package_files import SHIPPED
 from supcore.utils.process.torch_settings import restoring_torch_settings
 
 EXTRA = "supcore[workflow]"
+
+
+def signature(function: Callable[..., Any]) -> inspect.Signature:
+    """Return the signature of a user's function, whose annotations may use names that only type checkers import."""
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
 
 
 def require_workflow(part: str, *packages: str) -> None:
@@ -82,9 +89,6 @@ class LazyModule:
         return getattr(import_module(self._name), name)
 
 
-Kind = TypeVar("Kind")
-
-
 def is_import_path(name: str) -> bool:
     """Return whether a name is an import path, ``package.module:Name``, rather than a registry key."""
     module, colon, attribute = name.partition(":")
@@ -109,7 +113,7 @@ def import_from(path: str) -> object:
         raise SupError(f"{path} cannot be imported ({error}); correct the path or the module") from error
 
 
-def find_entry(name: str, registry: Mapping[str, Kind], kind: type[Kind]) -> Kind:
+def find_entry[Kind](name: str, registry: Mapping[str, Kind], kind: type[Kind]) -> Kind:
     """Return the entry ``name`` of ``registry``, or import an instance of ``kind`` if ``name`` is an import path."""
     if name in registry:
         return registry[name]

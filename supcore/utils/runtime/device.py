@@ -125,9 +125,7 @@ def seed_everything(seed: int, device: torch.device | None = None) -> None:
 
 def is_exporting() -> bool:
     """Return whether PyTorch is exporting or tracing a graph, which needs standard operators, not custom kernels."""
-    # Older PyTorch versions lack `is_exporting`, so fall back to `is_compiling`.
-    by_export = getattr(torch.compiler, "is_exporting", torch.compiler.is_compiling)
-    return bool(by_export() or torch.jit.is_tracing())
+    return bool(torch.compiler.is_exporting() or torch.jit.is_tracing())
 
 
 def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:

@@ -86,7 +86,7 @@ def operator_backends(artifacts: Iterable[str | Path]) -> dict[str, list[str]]:
     for artifact in artifacts:
         try:
             name = str(read_json(Path(artifact).with_suffix(".json"))["device"]["deform_conv_backend"])
-        except (OSError, ValueError, TypeError, KeyError):
+        except OSError, ValueError, TypeError, KeyError:
             name = "unknown"
         if name != "None":  # "None" means that the job used no deformable convolution
             backends.setdefault(name, []).append(str(artifact))
@@ -188,7 +188,7 @@ def settings_of(path: str | Path) -> dict[str, Any]:
         if sha256(path) not in hashes:
             return {}  # the metadata file describes a different file
         settings = dict(content["settings"])
-    except (OSError, ValueError, TypeError, KeyError, AttributeError):
+    except OSError, ValueError, TypeError, KeyError, AttributeError:
         return {}
     for part in ("inputs", "versions", "device"):
         settings[part] = content.get(part) or {}

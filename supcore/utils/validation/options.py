@@ -59,7 +59,7 @@ def _fits(value: Any, annotation: Any) -> bool:
         if not isinstance(value, list | tuple):
             return False
         if kind is tuple and Ellipsis not in parts:
-            return len(value) == len(parts) and all(map(_fits, value, parts))
+            return len(value) == len(parts) and all(map(_fits, value, parts, strict=True))
         return all(_fits(item, parts[0]) for item in value)
 
     # In Python, bool is a subclass of int but int is not a float. Reject booleans, and accept integers as floats.

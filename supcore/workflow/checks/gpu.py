@@ -38,7 +38,7 @@ def gpu_problem(jobs: Sequence[PlannedJob], limit: int | None = None) -> str | N
     try:
         done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=_TIMEOUT)
         count, problem = json.loads(done.stdout.splitlines()[-1])
-    except (OSError, subprocess.SubprocessError, ValueError, IndexError):
+    except OSError, subprocess.SubprocessError, ValueError, IndexError:
         return None
 
     if problem:

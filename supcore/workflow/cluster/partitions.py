@@ -80,7 +80,7 @@ def lists_gpus(partition: str = "") -> bool | None:
     command = ["sinfo", "--noheader", "--format=%G", *([f"--partition={partition}"] if partition else [])]
     try:
         listed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     return "gpu" in listed if listed.strip() else None
 
@@ -90,5 +90,5 @@ def _read(file: str | Path | None) -> dict[str, dict[str, Any]]:
     try:
         partitions = yaml.safe_load(Path(file or "").read_bytes())["partitions"]
         return {name: dict(limits) for name, limits in partitions.items()}
-    except (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError:
         return {}  # there is no file, or the SLURM plugin reports the problem

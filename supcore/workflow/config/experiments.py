@@ -28,7 +28,7 @@ class Experiment:
     time: str = "unknown"
 
     @classmethod
-    def named(cls, name: object) -> "Experiment":
+    def named(cls, name: object) -> Experiment:
         """Look up an experiment by name.
 
         Raises:

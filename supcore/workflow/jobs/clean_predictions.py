@@ -85,6 +85,6 @@ def _is_made(predictions: str, origin: dict[str, Any]) -> bool:
     """
     try:
         stored = read_json(_origin_file(predictions))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return stored == origin and Path(predictions).is_file()

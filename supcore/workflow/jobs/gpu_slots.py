@@ -75,7 +75,7 @@ def has_gpu() -> bool:
 def _installed_gpus() -> int:
     try:
         listed = subprocess.run(["nvidia-smi", "--list-gpus"], capture_output=True, text=True, check=True, timeout=60)
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return 0
     return sum(line.startswith("GPU ") for line in listed.stdout.splitlines())
 
@@ -118,7 +118,7 @@ def _identities(cards: list[str]) -> dict[str, str]:
     command = ["nvidia-smi", "--query-gpu=index,uuid", "--format=csv,noheader"]
     try:
         listed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return {card: card for card in cards}
     uuid_of_number = dict(line.split(", ", 1) for line in listed.splitlines() if ", " in line)
 

@@ -104,7 +104,7 @@ def lasting_error(log: Path, attempt: int) -> str | None:
         return None
     try:
         return note.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return None
 
 

@@ -37,7 +37,7 @@ class Cell:
     records: str
     device: Mapping[str, Any] | None = field(compare=False)
 
-    def of_dataset(self, name: str) -> "Cell":
+    def of_dataset(self, name: str) -> Cell:
         """Return a copy with ``name`` in the dataset column, because the dataset may have been renamed."""
         text, *rows = self.records.splitlines(keepends=True)
         for row in rows:
@@ -182,7 +182,7 @@ def read_cell(file: Path) -> Cell | None:
 def _read(file: Path) -> Cell | None:
     try:
         content = file.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return None
     first_line, _, records = content.partition("\n")
     stored_hash, _, device = first_line.partition(" ")

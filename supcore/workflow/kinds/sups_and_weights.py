@@ -26,13 +26,13 @@ class _Work(StereoKind):
         """Return whether the metadata file shows that the result was trained or optimized, not merely converted."""
         try:
             return "history" in read_json(record_file)["artifacts"]
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return record_file.with_suffix(".safetensors").exists()
 
     def is_made_by_job(self, record_file: Path) -> bool:
         try:
             return bool(read_json(record_file).keys() >= {"fingerprint", "artifacts"})
-        except (OSError, ValueError, AttributeError):
+        except OSError, ValueError, AttributeError:
             return False
 
 

@@ -46,7 +46,7 @@ def may_pad_too_little(result: Result, record_file: Path) -> bool:
         with record_file.with_suffix(".safetensors").open("rb") as stream:
             header, _ = read_entries(stream) or ({}, {})
         return bool(verification != VERIFICATION and header["options"]["padding_unit"] < _SAFE_UNIT)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         return False
 
 
@@ -86,7 +86,7 @@ def _is_unverified(result: Result, record: Record, record_file: Path) -> bool:
         provenance = read_json(record_file)
         verification = provenance["settings"].get(VERIFIED)
         is_of_affected_version = provenance["versions"]["supcore"].startswith(_AFFECTED_VERSIONS)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         return False
     if not verification and not is_of_affected_version:
         return False

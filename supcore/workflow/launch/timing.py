@@ -30,7 +30,7 @@ def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
             command, input=text, capture_output=True, text=True, timeout=_PATIENCE_SECONDS, check=True
         )
         return dict(json.loads(done.stdout.splitlines()[-1]))
-    except (subprocess.SubprocessError, ValueError, IndexError):
+    except subprocess.SubprocessError, ValueError, IndexError:
         return None
 
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache, wraps
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from supcore.data.download.registry import load_registry
 from supcore.data.encodings import range_text
@@ -22,10 +22,8 @@ from supcore.networks.spec.weights import LazyRegistry
 from supcore.utils.files import read_json, sha256
 from supcore.utils.files.package_files import resolve_path
 
-_Function = TypeVar("_Function", bound=Callable[..., Any])
 
-
-def _cached_in_folder(function: _Function) -> _Function:
+def _cached_in_folder[Function: Callable[..., Any]](function: Function) -> Function:
     """Cache a function separately for each working directory, because its path arguments may be relative."""
     cached = cache(lambda folder, *values, **options: function(*values, **options))
 
@@ -34,7 +32,7 @@ def _cached_in_folder(function: _Function) -> _Function:
         return cached(Path.cwd(), *values, **options)
 
     vars(call)["cache_clear"] = cached.cache_clear
-    return cast(_Function, call)
+    return cast(Function, call)
 
 
 @_cached_in_folder
@@ -102,7 +100,7 @@ def saved_options(
             return stored or recognized_options(Architecture(architecture), file, LazyRegistry(registry), as_published)
         settings = read_json(record)["settings"]
         return plannable_options(Architecture(architecture), settings.get("saved_with", settings["params"]["network"]))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
         # An unreadable metadata file is ignored here. The job that converts the weights reports the problem.
         return {}
 

@@ -75,7 +75,7 @@ class Duration:
         self._assumed = _FAST_NETWORK
         try:
             is_long = sum(self._seconds(*job) for job in jobs) >= 60
-        except (UnknownTimeError, SupError):  # SupError: the pairs cannot be counted; a job reports the reason
+        except UnknownTimeError, SupError:  # SupError: the pairs cannot be counted; a job reports the reason
             return None
         finally:
             self._assumed = {}

@@ -184,7 +184,7 @@ def test_a_killed_run_resumes_with_equal_bytes(train, two_processes, kill_after,
     kill_after(1, train, tmp_path / "job.pt", processes=2, **TWO_STEPS)
     resumed, history = train(tmp_path / "job.pt", processes=2, **TWO_STEPS)
     assert history == two_processes[1]
-    assert all(map(torch.equal, resumed.state_dict().values(), two_processes[0].state_dict().values()))
+    assert all(map(torch.equal, resumed.state_dict().values(), two_processes[0].state_dict().values(), strict=True))
 
 
 def test_alternating_attacks_give_the_result_of_one_process(make_small_network, pairs, passes, tmp_path):

@@ -58,7 +58,7 @@ def test_validation_is_the_mean_over_pairs_with_ground_truth(small_network, make
 
 # ---- batches ---------------------------------------------------------------------------------------------------------
 def same(first, second):
-    return all(map(torch.equal, first, second))
+    return all(map(torch.equal, first, second, strict=True))
 
 
 def test_every_pair_comes_once_a_pass_in_an_order_of_its_own(passes):

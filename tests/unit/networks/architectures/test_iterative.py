@@ -26,7 +26,7 @@ def test_recomputing_iterations_changes_nothing_but_memory(name):
         network.loss(network(left, right), torch.full((1, 1, 64, 64), 5.0)).backward()
         gradients.append([left.grad, right.grad, *(p.grad for p in network.parameters() if p.grad is not None)])
     assert len(gradients[0]) == len(gradients[1]) > 20
-    assert all(map(torch.equal, *gradients))
+    assert all(map(torch.equal, *gradients, strict=True))
 
 
 @pytest.mark.parametrize(("name", "moving"), [("raft_stereo", set()), ("igev_stereo", {"corr_stem", "cost_agg"})])

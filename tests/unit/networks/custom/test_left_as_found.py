@@ -22,7 +22,7 @@ def test_attacks_leave_frozen_batch_norms_frozen_and_the_others_in_training(tmp_
     assert [module.training for module in network.modules()] == modes
     optimize_sup(network, sup, pairs, pairs, SupOptions(steps=1, step_rule="spectral"), checkpoint=tmp_path / "state")
     assert [module.training for module in network.modules()] == modes
-    assert all(map(torch.equal, statistics, network.buffers()))
+    assert all(map(torch.equal, statistics, network.buffers(), strict=True))
 
 
 def test_a_mean_in_whole_numbers_is_the_same_mean():

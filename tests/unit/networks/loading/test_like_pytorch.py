@@ -1,7 +1,6 @@
 """If ``load_state_dict(strict=True)`` accepts the dense weights of a file, ``load_weights`` gives the same network."""
 
 import copy
-import io
 
 import numpy as np
 import pytest
@@ -50,17 +49,7 @@ def with_buffer(value):
 
 
 # ---- types and layouts -----------------------------------------------------------------------------------------------
-def can_save_uint16():
-    """PyTorch 2.4 has this type, but cannot write it to a checkpoint."""
-    try:
-        torch.save(torch.zeros(1, dtype=torch.uint16), io.BytesIO())
-    except KeyError:
-        return False
-    return True
-
-
-UINT16 = [torch.uint16] if can_save_uint16() else []
-STORED_TYPES = [*DTYPES, torch.float8_e4m3fn, torch.float8_e5m2, *UINT16, torch.complex64]
+STORED_TYPES = [*DTYPES, torch.float8_e4m3fn, torch.float8_e5m2, torch.uint16, torch.complex64]
 LAYOUTS = [lambda value: value, lambda value: value.T, lambda value: value[:1].expand(2, 2)]
 
 

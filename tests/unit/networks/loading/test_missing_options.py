@@ -72,7 +72,7 @@ def test_load_weights_names_the_options_that_a_network_lacks(folder, build, file
     network = build()
     before = [parameter.clone() for parameter in network.parameters()]
     (doubt,) = refusals_of(load_weights, network, folder / file)
-    assert all(map(torch.equal, before, network.parameters()))
+    assert all(map(torch.equal, before, network.parameters(), strict=True))
     assert doubt.endswith(" align_corners=True; pass them when you build the network")
 
 

@@ -58,7 +58,7 @@ def test_the_choice_depends_only_on_seed_and_step(sups):
 def test_the_whole_batch_is_perturbed_by_the_chosen_sup_or_left_alone(sups, images):
     always, never = (AdversarialFinetuning(sups, probability=probability) for probability in (1, 0))
     for step in range(20):
-        assert all(map(torch.equal, always.change(step, *images), always.chosen(step)(*images)))
+        assert all(map(torch.equal, always.change(step, *images), always.chosen(step)(*images), strict=True))
         assert never.change(step, *images) == images
 
 

@@ -172,7 +172,6 @@ class Schedule:
     pass
 
 
-@pytest.mark.skipif(torch.__version__ < "2.5", reason="this PyTorch cannot allow a class for a while")
 def test_a_class_is_read_only_while_the_user_allows_it(read):
     schedule = Schedule()
     schedule.rate = 0.1

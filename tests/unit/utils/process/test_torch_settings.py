@@ -25,7 +25,6 @@ def build():
     return Matcher(), dict(values="0..1", output=0, factor=1, padding_unit=1)
 """
 BENCHMARK = "torch.backends.cudnn.benchmark = True"
-needs_new_switches = pytest.mark.skipif(not hasattr(torch.backends, "fp32_precision"), reason="needs PyTorch 2.9")
 
 
 def settings():
@@ -66,9 +65,9 @@ def write_module(folder, **lines):
         "torch.use_deterministic_algorithms(True)",
         "torch.set_num_threads(torch.get_num_threads() + 1)",
         "torch.set_grad_enabled(False)",
-        pytest.param("torch.backends.fp32_precision = 'tf32'", marks=needs_new_switches),
-        pytest.param("torch.backends.cudnn.conv.fp32_precision = 'tf32'", marks=needs_new_switches),
-        pytest.param("torch.backends.mkldnn.conv.fp32_precision = 'bf16'", marks=needs_new_switches),
+        "torch.backends.fp32_precision = 'tf32'",
+        "torch.backends.cudnn.conv.fp32_precision = 'tf32'",
+        "torch.backends.mkldnn.conv.fp32_precision = 'bf16'",
     ],
 )
 def test_building_a_network_changes_no_setting(as_in_a_job, tmp_path, caplog, place, line):
