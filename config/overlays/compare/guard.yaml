@@ -37,7 +37,7 @@ sups:
       sizes: [tall64]
       training: {dataset: attack_pairs, split: train}
       steps: null
-      seeds: [0, 1]
+      seeds: [0, 1, 2]
     rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
     # These two take hours on a CPU, and are not part of the stored results. On a GPU, omit `continued_steps`.
     # nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
