@@ -15,6 +15,7 @@ from supcore.data.recordings import recorded_pairs
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
 from supcore.utils.files import atomic_folder, has_files, read_json
+from supcore.utils.files.lookup import exists
 from supcore.utils.validation.plausibility import noting_doubts
 
 # The calibration file of the package stereodemo, and the glob pattern of the package's images.
@@ -51,7 +52,7 @@ def cut_frames(
         SupError: the folder is not empty, or the source cannot be read, has only one view, or needs ``views``.
     """
     folder = Path(folder)
-    if folder.exists() and has_files(folder):
+    if exists(folder) and has_files(folder):
         raise SupError(f"{folder}: already contains files; choose a new folder")
     names = []
     with atomic_folder(folder) as unfinished:

@@ -32,6 +32,7 @@ from supcore.data.layouts.own import check_listed_pairs, listed_pairs, listed_pa
 from supcore.data.manifest import CROP, StereoSample
 from supcore.data.plausibility import check_pairs, doubt_cropping, views_of
 from supcore.errors import SupError
+from supcore.utils.files.lookup import is_dir, is_file
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.limits import LONGEST_SIDE, check_limit
 from supcore.utils.validation.plausibility import report_failed_checks
@@ -448,7 +449,7 @@ def find_pairs(
     samples = []
     for pair in pairs:
         for file in pair.values():
-            if not file.is_file():
+            if not is_file(file):
                 raise SupError(f"{file}: not found; add it or remove its pair")
         files = {role: str(file) for role, file in pair.items()}
         samples.append(StereoSample(**files, encoding=encoding, value_range=values))
@@ -457,7 +458,7 @@ def find_pairs(
 
 
 def _existing_folder(path: Path) -> Path:
-    return next(folder for folder in path.parents if folder.is_dir())
+    return next(folder for folder in path.parents if is_dir(folder))
 
 
 def distinct_names(files: Sequence[str | Path]) -> list[str]:

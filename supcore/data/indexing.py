@@ -13,6 +13,7 @@ from supcore.data.layouts.datasets import frame_number
 from supcore.data.layouts.own import ListedPair
 from supcore.data.pairing import Paths, below, by_number, is_readable_folder
 from supcore.errors import SupError, file_errors
+from supcore.utils.files.lookup import exists, is_dir, is_file
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.files.tables import read_lines
 
@@ -250,7 +251,7 @@ def _manifest_row(pair: Paths, layout: DatasetLayout, images_only: bool) -> dict
     for role, path in pair.items():
         if images_only and role not in ("left", "right"):
             continue
-        if not path.is_file():
+        if not is_file(path):
             raise _missing_file(pair, role, layout)
         row[role] = str(path)
     return row
@@ -261,7 +262,7 @@ def _missing_file(pair: Paths, role: str, layout: DatasetLayout) -> SupError:
     path = pair[role]
     if isinstance(pair, ListedPair):
         return SupError(f"{pair.place}: {path} not found; correct the path")
-    if role == "left" and pair["right"].is_file():
+    if role == "left" and is_file(pair["right"]):
         return SupError(f"{pair['right']}: right image without a left one; complete the dataset")
 
     if role not in ("left", "right") and layout.truth_archive:
@@ -272,12 +273,12 @@ def _missing_file(pair: Paths, role: str, layout: DatasetLayout) -> SupError:
 
     # If the file's folder is missing as well, report the outermost missing folder.
     absent = path
-    while not absent.parent.exists():
+    while not exists(absent.parent):
         absent = absent.parent
     if absent == path:
         return SupError(f"{path}: the {role} file of {pair['left'].name} is missing; complete the dataset")
     other_remedy = f" or set layout_options.{role}" if role in layout.options else ""
     other_truth, pixels = _OTHER_GROUND_TRUTH.get(absent.name, ("", ""))
-    if role == "disparity" and other_remedy and other_truth and absent.with_name(other_truth).is_dir():
+    if role == "disparity" and other_remedy and other_truth and is_dir(absent.with_name(other_truth)):
         other_remedy += f" to {other_truth} (--layout-option {role}={other_truth}), which {pixels}"
     return SupError(f"{absent}: the folder of the {role} files is missing; complete the dataset{other_remedy}")

@@ -11,6 +11,7 @@ from supcore.data.layouts.own import read_pair_rows
 from supcore.data.pairing import check_path
 from supcore.errors import SupError
 from supcore.utils.files import write_text
+from supcore.utils.files.lookup import is_file
 from supcore.utils.files.package_files import portable_path, resolve_path
 
 REQUIRED = ("left", "right", "disparity")
@@ -98,7 +99,7 @@ def _check_files(path: str | Path, row: Mapping[str, str]) -> None:
         if not file:
             continue
         check_path(file, f"{path}: {column}")
-        if not Path(file).is_file():
+        if not is_file(Path(file)):
             raise SupError(f"{file}: listed as {column} for {path} but not found; check the data root")
 
 

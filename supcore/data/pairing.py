@@ -15,6 +15,7 @@ from pathlib import Path, PurePosixPath
 from unicodedata import normalize
 
 from supcore.errors import SupError, sanitized
+from supcore.utils.files.lookup import exists, is_dir
 
 # The files of a stereo pair by role: left, right and, if there are such files, disparity, segmentation, mask, visible.
 Paths = dict[str, Path]
@@ -180,12 +181,12 @@ def matching_files(root: Path, pattern: str, suffixes: Collection[str], *, stric
         SupError: no file matches and ``strict`` is True.
     """
     glob = as_glob(pattern)
-    if (root / pattern).is_dir():
+    if is_dir(root / pattern):
         glob += "/*"
     found = []
     for file in visible_files(root, glob):
         # Include broken symlinks, so that they are reported instead of silently skipped.
-        if file.suffix.lower() in suffixes and not file.is_dir():
+        if file.suffix.lower() in suffixes and not is_dir(file):
             found.append(file)
     if strict and not found:
         if any(file.suffix.lower() in VIDEOS for file in visible_files(root, glob)):
@@ -282,7 +283,7 @@ def _folders(folder: Path, outer_folders: frozenset[str]) -> Iterator[Path]:
         outer_folders: the real paths of its ancestors. Symlinks to these folders are skipped to avoid cycles.
     """
     real_path = os.path.realpath(folder)
-    if real_path in outer_folders or not folder.is_dir():
+    if real_path in outer_folders or not is_dir(folder):
         return
     yield folder
     names: list[str] = []
@@ -336,19 +337,19 @@ def as_spelled(path: Path) -> Path:
 
     The variants are Unicode NFC and NFD forms, and slashes in place of the backslashes of a list written on Windows.
     """
-    if path.exists():
+    if exists(path):
         return path
     for text in (str(path), str(path).replace("\\", "/")):
         for form in ("NFC", "NFD"):
             spelling = Path(normalize(form, text))
-            if spelling.exists():
+            if exists(spelling):
                 return spelling
     return path
 
 
 def is_readable_folder(path: str | Path) -> bool:
     """Return whether the path is a folder that the current user may list. A symlink loop returns False."""
-    return os.access(path, os.R_OK | os.X_OK) and Path(path).is_dir()
+    return os.access(path, os.R_OK | os.X_OK) and is_dir(Path(path))
 
 
 def check_path(file: str, place: str) -> None:

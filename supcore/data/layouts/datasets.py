@@ -19,6 +19,7 @@ from supcore.data import encodings
 from supcore.data.layouts import own, seven_views
 from supcore.data.pairing import Paths, match_pairs
 from supcore.errors import SupError
+from supcore.utils.files.lookup import is_dir, is_file
 from supcore.utils.imports import signature
 
 
@@ -211,7 +212,7 @@ def driving(root: Path, *, rendering: Rendering = "finalpass", disparity: str = 
 def _linked(root: Path, name: str, rendering: str, disparity: str, scenes: str) -> tuple[str, str]:
     """Return the image and ground-truth folders, preferring the symlinks that the paper's code uses for Scene Flow."""
     link = f"{name}_frames_{rendering}"
-    if (root / link).is_dir():
+    if is_dir(root / link):
         return link, f"{name}_{disparity}"
     return _frames(root, rendering, scenes), disparity
 
@@ -223,7 +224,7 @@ def _frames(root: Path, rendering: str, scenes: str) -> str:
     for folder in (png, webp):
         if any(root.glob(f"{folder}/{scenes}/left")):
             return folder
-    if (root / webp).is_dir() and not (root / png).is_dir():
+    if is_dir(root / webp) and not is_dir(root / png):
         return webp
     return png
 
@@ -247,7 +248,7 @@ def _scene_flow(root: Path, frames: str, truth: str, *scenes: str) -> list[Paths
     for pair in pairs:
         official = (root / truth / pair["left"].relative_to(root / frames)).with_suffix(".pfm")
         converted = official.with_suffix(".png")
-        pair["disparity"] = converted if converted.is_file() and not official.is_file() else official
+        pair["disparity"] = converted if is_file(converted) and not is_file(official) else official
     return pairs
 
 
@@ -270,8 +271,8 @@ def eth3d(root: Path, *, occlusions: Occlusions = "all", disparity: str = "disp0
     ground truth, or only non-occluded pixels (``noc``). ``split`` evaluates all pixels, and also reports visible and
     occluded pixels separately. ``disparity`` is the name of each scene's ground-truth file; empty for none.
     """
-    images = "two_view_training/*" if (root / "two_view_training").is_dir() else "*"
-    truths = "two_view_training_gt/*" if (root / "two_view_training_gt").is_dir() else images
+    images = "two_view_training/*" if is_dir(root / "two_view_training") else "*"
+    truths = "two_view_training_gt/*" if is_dir(root / "two_view_training_gt") else images
     return _without_other_archives(_middlebury(root, images, truths, disparity, occlusions), _BESIDE_ETH3D)
 
 

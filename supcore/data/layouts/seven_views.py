@@ -11,6 +11,7 @@ from typing import Literal
 from supcore.data import encodings
 from supcore.data.pairing import Paths, find_files
 from supcore.errors import SupError
+from supcore.utils.files.lookup import exists, is_file
 
 Size = Literal["third", "half", "full"]
 Illumination = Literal[1, 2, 3]
@@ -98,7 +99,7 @@ def _pairs(
 def _pair(scene: Path, illumination: Illumination | None, exposure: Exposure | None) -> Paths:
     """Return the files of a scene's pair. ``disp5.png`` is not used, because it belongs to the right view."""
     views = scene
-    has_own_views = (scene / "view1.png").exists() or (scene / "view5.png").exists()
+    has_own_views = exists(scene / "view1.png") or exists(scene / "view5.png")
     if illumination is not None or exposure is not None or not has_own_views:
         views = scene / f"Illum{illumination or 1}" / f"Exp{1 if exposure is None else exposure}"
     return {"left": views / "view1.png", "right": views / "view5.png", "disparity": scene / "disp1.png"}
@@ -108,7 +109,7 @@ def _size_of(pair: Paths) -> Size | None:
     """Infer the size name from the left image's height. Return None for another height or a missing image."""
     from supcore.data.image_io import read_image_size  # imported lazily, so that planning does not load OpenCV
 
-    if not pair["left"].is_file():
+    if not is_file(pair["left"]):
         return None
     height, _ = read_image_size(pair["left"])
     return SIZE_OF_HEIGHT.get(height)

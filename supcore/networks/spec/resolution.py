@@ -18,6 +18,7 @@ from supcore.networks.spec.header import read_header
 from supcore.networks.spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
 from supcore.networks.spec.origin_and_options import with_arguments
 from supcore.networks.spec.weights import LazyRegistry, Weights, WeightsKind, configured_weights
+from supcore.utils.files.lookup import is_file
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.files.private_paths import PLACEHOLDER
 from supcore.utils.runtime.provenance import network_options
@@ -178,7 +179,7 @@ def recognized_options(
     architecture: Architecture, path: Path, releases: LazyRegistry, as_published: bool
 ) -> dict[str, Any]:
     """Return the non-default options of the pretrained weights in a file; {} unless it certainly contains any."""
-    if not path.is_file():  # reading a pipe would block
+    if not is_file(path):  # reading a pipe would block
         return {}
     known = None
     if architecture.is_onnx:

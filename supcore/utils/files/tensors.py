@@ -15,6 +15,7 @@ from torch import Tensor
 
 from supcore.errors import SupError, file_errors, sanitized
 from supcore.utils.files import atomic_path
+from supcore.utils.files.lookup import is_file
 from supcore.utils.files.pickles import ForbiddenError
 from supcore.utils.files.saved_objects import UnusualTensorError
 from supcore.utils.files.torch_formats import read_archive, read_pickles
@@ -221,7 +222,7 @@ def existing(path: str | Path) -> Path:
     """Return the path after checking that it is a readable file and not a Git LFS pointer; else raise a SupError."""
     path = Path(path)
     with file_errors(f"{path}: cannot be opened", "check the path and its permissions"):
-        if not path.is_file():
+        if not is_file(path):
             raise SupError(f"{path}: file not found; check the path")
         with path.open("rb") as stream:
             is_pointer = stream.read(len(_LFS_POINTER)) == _LFS_POINTER
