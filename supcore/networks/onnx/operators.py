@@ -107,7 +107,7 @@ def _padded_before(model: onnx.ModelProto, node: onnx.NodeProto) -> list[onnx.No
     if max(opset.version for opset in model.opset_import if opset.domain in ("", "ai.onnx")) < 11:
         padding = helper.make_node("Pad", [node.input[0]], names[2:], pads=pads.tolist(), value=float(value))
     else:
-        model.graph.initializer.extend(map(numpy_helper.from_array, (pads, np.array(value)), names, strict=True))
+        model.graph.initializer.extend(map(numpy_helper.from_array, (pads, np.array(value)), names[:2], strict=True))
         padding = helper.make_node("Pad", [node.input[0], *names[:2]], names[2:])
     node.attribute.remove(attribute)
     node.input[0] = names[2]
