@@ -330,7 +330,7 @@ def _fill_parameters(network: StereoNetwork, random: np.random.Generator) -> Non
     """Initialize a network with random weights small enough that rounding errors do not grow from layer to layer."""
     for name, parameter in network.named_parameters():
         if parameter.dim() > 1:
-            scale = 0.5 / np.sqrt(parameter[0].numel())
+            scale = 0.5 / float(np.sqrt(parameter[0].numel()))
         elif name.endswith("bias"):
             scale = 0.1
         else:

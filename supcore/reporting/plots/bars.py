@@ -19,9 +19,9 @@ from supcore.reporting.plots.style import COLUMN_WIDTH, PAGE_WIDTH, legend_below
 from supcore.reporting.tabular.selection import attack_rows, only_named
 
 _MARK: dict[str, Any] = {"linestyle": "none", "markersize": 3, "markeredgewidth": 0.7, "markeredgecolor": "0.1"}
-PUBLISHED_MARK = _MARK | {"marker": "D", "markerfacecolor": "white", "clip_on": False}
-ABSENT_MARK = _MARK | {"marker": "x", "markeredgecolor": "0.4"}  # distinguishes a missing bar from a value of 0
-SINGLE_MARK = _MARK | {"marker": "o", "markerfacecolor": "none"}
+PUBLISHED_MARK: dict[str, Any] = _MARK | {"marker": "D", "markerfacecolor": "white", "clip_on": False}
+ABSENT_MARK: dict[str, Any] = _MARK | {"marker": "x", "markeredgecolor": "0.4"}  # a missing bar is not a 0
+SINGLE_MARK: dict[str, Any] = _MARK | {"marker": "o", "markerfacecolor": "none"}
 
 
 @styled

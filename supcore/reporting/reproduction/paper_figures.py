@@ -229,6 +229,6 @@ def _dumbbell(
     """Connect the clean error (circle) with the attacked error (square), and label the latter at ``number_at``."""
     axes.plot([clean, attacked], [height, height], **look)
     for value, marker in ((clean, "o"), (attacked, "s")):
-        axes.plot([value], [height], **look | {"linestyle": "", "marker": marker})
+        axes.plot([value], [height], **look | dict[str, Any](linestyle="", marker=marker))
     place = (number_at, height)
     axes.annotate(f"{attacked:.1f}", place, (5, 0), textcoords="offset points", va="center", fontsize=6.5)

@@ -82,5 +82,5 @@ def _has_all_errors(records: pd.DataFrame, metrics: Sequence[str]) -> bool:
     """Return whether every image has a valid-pixel count and, if it is positive, finite non-negative errors."""
     errors = records[list(metrics)]
     valid_pixels = pd.to_numeric(records["n_valid"], errors="coerce")
-    is_wrong = (errors < 0) | ~np.isfinite(errors)
+    is_wrong = (errors < 0) | ~np.isfinite(errors.to_numpy(float))
     return bool((valid_pixels >= 0).all()) and not is_wrong[valid_pixels > 0].any(axis=None)

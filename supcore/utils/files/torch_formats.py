@@ -93,7 +93,8 @@ class _Storages:
         """Return the storage for a persistent ID: ``("storage", dtype, key, device, length[, view])``."""
         if not isinstance(reference, tuple) or reference[0] != "storage" or not isinstance(reference[2], str):
             raise ValueError("it refers to something that is not a storage")
-        _, dtype, key, _, count, part = (*reference[:6], None)[:6]
+        key: str = reference[2]
+        _, dtype, _, _, count, part = (*reference[:6], None)[:6]
         if not isinstance(dtype, torch.dtype):
             raise ValueError("a storage has no type")
 
