@@ -6,6 +6,7 @@
 import inspect
 import pkgutil
 import re
+from annotationlib import Format
 from importlib import import_module
 from pathlib import Path
 
@@ -78,7 +79,7 @@ def _members(public_class, public_classes):
     names = set()
     for base in public_class.__mro__:
         if base.__module__.startswith("supcore"):
-            names.update(vars(base), vars(base).get("__annotations__", ()))
+            names.update(vars(base), inspect.get_annotations(base, format=Format.FORWARDREF))
     for base in public_classes.intersection(public_class.__mro__[1:]):
         names.difference_update(_members(base, set()))
     return sorted(name for name in names if not name.startswith("_"))

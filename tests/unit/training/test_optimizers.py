@@ -34,13 +34,14 @@ def test_a_single_step_of_soap_is_refused(toy_network, pairs, passes, tmp_path):
 def test_soap_computes_the_weights_of_the_reference_implementation():
     """The expected values are those of pytorch-optimizer 4.1.2, with which the stored weights were trained."""
     generator = torch.Generator().manual_seed(0)
-    weights = [torch.zeros(shape, dtype=torch.float64) for shape in [(5,), (130, 3), (6, 25, 2, 3)]]
+    # Every covariance has full rank. Otherwise, its eigenvectors would depend on the linear algebra library.
+    weights = [torch.zeros(shape, dtype=torch.float64) for shape in [(5,), (130, 3), (20, 7, 2, 20)]]
     optimizer = Soap([{"params": weights}], lr=0.01)
     for _ in range(13):
         for weight in weights:
             weight.grad = torch.randn(weight.shape, generator=generator, dtype=torch.float64)
         optimizer.step()
-    expected = [-0.0544835, -0.0605341, 0.0686898]
+    expected = [-0.0189694, -0.2987404, -0.2323345]
     assert [float(weight.flatten()[:50].sum()) for weight in weights] == pytest.approx(expected, rel=1e-4)
 
 

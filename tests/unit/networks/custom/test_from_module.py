@@ -74,3 +74,11 @@ def test_the_network_follows_later_changes_of_the_module():
 def test_a_bare_module_is_refused_with_the_remedy(call):
     with pytest.raises(SupError, match="from_module"):
         call(BlockMatcher(8))
+
+
+def test_annotations_may_use_names_that_only_a_type_checker_imports():
+    class Annotated(BlockMatcher):
+        def forward(self, left: Images, right: Images) -> Images:  # noqa: F821
+            return super().forward(left, right)
+
+    assert from_module(Annotated(8), **OPTIONS).predict(IMAGES, IMAGES).shape == (2, 1, 32, 64)

@@ -258,7 +258,7 @@ REFUSED = [
     (weights, "memo of gigabytes.tar", old(tensor() + b"r\xff\xff\xff\x7f"), NO_STATE),
     (weights, "web page.safetensors", raw(WEB_PAGE), DAMAGED_TENSORS.format("")),
     (weights, "cut.safetensors", cut(ours(), -1), DAMAGED_TENSORS.format("")),
-    (weights, "deep header.safetensors", safetensors("[" * 100_000), DAMAGED_TENSORS.format("maximum recursion")),
+    (weights, "deep header.safetensors", safetensors("[" * 100_000), DAMAGED_TENSORS.format("Stack overflow")),
     (weights, "extra state.safetensors", ours(plain_entries={"a": ["dtype", "load"]}), "the entry plain_entries of"),
     (weights, "a list.safetensors", safetensors("[1]"), DAMAGED_TENSORS.format("its header contains no names")),
     # ---- perturbations ----
