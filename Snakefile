@@ -12,7 +12,9 @@ from snakemake.utils import min_version
 
 min_version("9.22")
 if sys.version_info < (3, 14):
-    raise WorkflowError("the workflow requires Python 3.14; install Snakemake with that version, or run `make demo`")
+    raise WorkflowError(
+        "the workflow requires Python 3.14; install Snakemake with that version, or run `make demo`"
+    )
 
 
 # With --sdm conda, this environment provides the packages that are imported for planning. Jobs use envs/jobs.yaml.

@@ -36,7 +36,8 @@ def assert_same(fast, plain, *inputs):
         with_more_threads = derivatives(fast, inputs)
     finally:
         torch.set_num_threads(threads)
-    assert all(map(torch.equal, computed[: 1 + len(inputs)], with_more_threads, strict=True))
+    count = 1 + len(inputs)  # the values and the first derivatives
+    assert all(map(torch.equal, computed[:count], with_more_threads[:count], strict=True))
 
 
 @settings(max_examples=40, derandomize=True, deadline=None, suppress_health_check=list(HealthCheck))
