@@ -12,7 +12,7 @@ dependencies:
       - pillow>=11.3
       - scipy>=1.16.1
       - pandas>=2.3.3
-      - safetensors>=0.4.4
+      - safetensors>=0.5
       - tqdm>=4.66
       - click>=8.1
       - filelock>=3.30
