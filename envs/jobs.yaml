@@ -4,7 +4,7 @@ channels: [conda-forge]
 dependencies:
   - python 3.14.*
   - pytorch >=2.10 cpu*
-  - torchvision >=0.24 cpu*
+  - torchvision >=0.25 cpu*
   - pip
   - pip:
       - numpy>=2.3.2
@@ -32,6 +32,6 @@ dependencies:
       - seaborn>=0.13.2
       - scikit-image>=0.26
       - tabulate>=0.9
-      - onnxruntime>=1.24.1
-      - onnx>=1.20
+      - onnxruntime>=1.32
+      - onnx>=1.24
       - onnx2pytorch>=0.6

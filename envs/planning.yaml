@@ -12,7 +12,7 @@ dependencies:
       - pydantic>=2.12
       - matplotlib>=3.10.5
       - seaborn>=0.13.2
-      - onnx>=1.20  # for the hash of an ONNX file
+      - onnx>=1.24  # for the hash of an ONNX file
       # Released files are fetched before the first job.
       - gdown>=7.0.1
       - tenacity>=9
