@@ -14,7 +14,7 @@ import pytest
 import requests
 import torch
 import yaml
-from huggingface_hub import constants
+from huggingface_hub import constants, file_download
 
 from supcore.data.download import Origin, RemoteFile, Retry, extract_member, fetch, load_registry, unpack
 from supcore.data.download.registry import DriveSource, HubSource, PypiSource
@@ -162,7 +162,8 @@ def hub(server, monkeypatch, tmp_path):
     """Publishes a file as the hub does. The library reads the environment only when it is imported."""
     monkeypatch.setattr(constants, "ENDPOINT", server.address)
     template = constants.HUGGINGFACE_CO_URL_TEMPLATE.replace("https://huggingface.co", server.address)
-    monkeypatch.setattr(constants, "HUGGINGFACE_CO_URL_TEMPLATE", template)
+    for module in (constants, file_download):  # older versions copy the constant
+        monkeypatch.setattr(module, "HUGGINGFACE_CO_URL_TEMPLATE", template, raising=False)
     monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path / "hub"))
     monkeypatch.setattr(constants, "HF_HUB_ETAG_TIMEOUT", constants.DEFAULT_ETAG_TIMEOUT)
     monkeypatch.setenv("HF_TOKEN", "hf_secret")
