@@ -11,6 +11,7 @@ from supcore import from_module, load_pretrained, make_sup, read_pair
 from supcore.benchmark import benchmark
 from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
+from supcore.networks.custom.wrappers import forward_parameters
 from tests.configurations import REPOSITORY
 
 OPTIONS = {"values": "0..255", "output": 0, "factor": 1, "padding_unit": 1}
@@ -78,7 +79,7 @@ def test_a_bare_module_is_refused_with_the_remedy(call):
 
 def test_annotations_may_use_names_that_only_a_type_checker_imports():
     class Annotated(BlockMatcher):
-        def forward(self, left: Images, right: Images) -> Images:  # noqa: F821
-            return super().forward(left, right)
+        def forward(self, left: Images, right: Images, offset=0) -> Images:  # noqa: F821
+            return super().forward(left, right) + offset
 
-    assert from_module(Annotated(8), **OPTIONS).predict(IMAGES, IMAGES).shape == (2, 1, 32, 64)
+    assert forward_parameters(Annotated(8)) == (["offset"], False)
