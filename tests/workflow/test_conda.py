@@ -54,7 +54,8 @@ def test_the_transfer_table_is_made_from_snakemake_alone(tmp_path):
 
     clone.mkdir()
     copy_repository(clone)
-    run("micromamba", "create", "--yes", "--prefix", base, "--channel", "conda-forge", "conda", "pip", "python=3.12")
+    python = "python=" + (REPOSITORY / ".python-version").read_text().strip()
+    run("micromamba", "create", "--yes", "--prefix", base, "--channel", "conda-forge", "conda", "pip", python)
     (snakemake,) = [name for name in PROJECT["optional-dependencies"]["workflow"] if name.startswith("snakemake[")]
     run(base / "bin/pip", "install", snakemake.replace("[reports]", ""))
 
