@@ -39,6 +39,6 @@ sups:
       steps: null
       seeds: [0, 1, 2]
     rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
-    # These two take hours on a CPU, and are not part of the stored results. On a GPU, omit `continued_steps`.
-    # nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded}
-    # psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 5300}
+    # The limits keep these two within hours on a CPU. On a GPU, omit `continued_steps`.
+    nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded, continued_steps: 6000}
+    # psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 3200}
