@@ -24,7 +24,7 @@ worst:
 guard:
   about: Four pretrained networks with a guard, under attacks that know it
   data: KITTI 2015, 190 further KITTI pairs
-  time: 3 hours
+  time: 7 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 

@@ -1,5 +1,6 @@
 # Four pretrained networks with a guard, on the test frames of the experiment `compare`. The attacks on the guards
-# continue until they converge. The experiment `worst` has the other three networks without a guard.
+# continue until they converge or reach their limit.
+# The experiment `worst` has the other three networks without a guard.
 #   snakemake --cores all --config experiment=guard
 
 mode: corrected
@@ -41,4 +42,4 @@ sups:
     rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
     # The limits keep these two within hours on a CPU. On a GPU, omit `continued_steps`.
     nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded, continued_steps: 6000}
-    # psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 3200}
+    psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 3200}
