@@ -28,7 +28,9 @@ SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
 EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
 WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
 BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
-RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0"]
+RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"]
+PLAIN = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
+RANGE = ["--option", "values=per_image", "--option", "bgr=false"]
 UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
 
 
@@ -89,9 +91,7 @@ def test_files_open_whole(release):
 def test_an_interrupted_benchmark_of_an_earlier_protocol_is_kept(release):
     (checkpoint,) = Path().glob(".row.json*")
     content = checkpoint.read_bytes()
-    given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
-    given += ["--option", "values=per_image", "--option", "bgr=false"]
-    benchmark = run("benchmark", *given, "--effort", 0.002, "-o", "row.json")
+    benchmark = run("benchmark", *PLAIN, *RANGE, "--effort", 0.002, "-o", "row.json")
     assert benchmark.exit_code == 0, benchmark.output
     assert "unfinished run of protocol 3; finish it with supcore 0.13.0" in benchmark.output
     assert checkpoint.read_bytes() == content
@@ -100,10 +100,9 @@ def test_an_interrupted_benchmark_of_an_earlier_protocol_is_kept(release):
 
 @pytest.mark.parametrize("release", ["b26a94f2", "9171a4e5"], indirect=True)
 def test_the_checkpoint_of_a_removed_defense_is_kept_and_loads(release):
-    given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
     checkpoint = Path(".defended.safetensors.unfinished")
     content = checkpoint.read_bytes()
-    defense = run("defend", *given, "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
+    defense = run("defend", *PLAIN, "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
     assert defense.exit_code != 0
     assert "removed method universal; finish it with supcore 0.13.0" in defense.output
     assert checkpoint.read_bytes() == content
@@ -197,6 +196,38 @@ def test_an_alternating_training_and_a_wide_search_resume(release, tmp_path):
     assert finished_jobs(said) == {"finetune_stereo": 1, "search_stripes": 1}
     assert "starting over" not in said
     assert "resuming from step 6" in Path("logs/finetune_stereo/own/robust.log").read_text()
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
+def test_a_continued_attack_on_a_guarded_network_resumes(release, tmp_path):
+    begun = read_checkpoint(Path("results/checkpoints/train_sup/continued/trained/tile16_eps0.02_seed0.pt"))
+    (row,) = begun["continuation"]["rows"]
+    folder = Path(SUPS.format("continued"))
+    said = Workspace(tmp_path).make(f"{folder}/sup.safetensors", config=["stored.yaml", "guarded.yaml"])
+    assert finished_jobs(said) == {"train_sup": 1}
+    log = Path("logs/train_sup/continued/trained/tile16_eps0.02_seed0.log").read_text()
+    assert f"resuming from step {row['step']}" in log
+    assert pd.read_csv(folder / "history.csv")["step"].max() > row["step"]
+
+
+@pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
+def test_the_training_of_a_fallback_resumes(release):
+    defense = run("defend", *PLAIN, *RANGE, "--guard", "--steps", 45, "--batch", 1, "-o", "fallback.safetensors")
+    assert defense.exit_code == 0, defense.output
+    assert re.search(r"resuming from step [1-9]", defense.output)
+    assert load_pretrained("fallback", "fallback.safetensors").options.max_disparity > 0
+
+
+@pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
+def test_a_benchmark_resumes_in_its_continued_attack(release):
+    (checkpoint,) = Path().glob(".row.json*unfinished")
+    finished = read_checkpoint(checkpoint)["finished"]
+    benchmark = run("benchmark", *PLAIN, *RANGE, "--guard", "--effort", 0.16, "-o", "row.json")
+    assert benchmark.exit_code == 0, benchmark.output
+    repeated = set(finished) & set(re.findall(r"finished: (.*)", benchmark.output))
+    assert "finished: continued attack, fold 1" in benchmark.output
+    assert not repeated
 
 
 @pytest.mark.workflow
