@@ -18,6 +18,7 @@ dependencies:
       - filelock>=3.30
       - pyyaml>=6.0.3
       - jsonschema>=4.20
+      - lazy-loader>=0.4
       - pydantic>=2.12
       - gdown>=7.0.1
       - requests>=2.32

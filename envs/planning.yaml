@@ -9,6 +9,7 @@ dependencies:
       - pillow>=11.3
       - scipy>=1.16.1
       - filelock>=3.30
+      - lazy-loader>=0.4
       - pydantic>=2.12
       - matplotlib>=3.10.5
       - seaborn>=0.13.2

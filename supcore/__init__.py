@@ -3,31 +3,8 @@
 import gc
 import os
 import sys
-from typing import TYPE_CHECKING
 
-from supcore.utils.imports import lazy_names
-
-if TYPE_CHECKING:
-    from supcore.attack import UniversalAttack, make_sup
-    from supcore.data import read_pair
-    from supcore.networks import load_pretrained
-    from supcore.networks.acceleration import accelerate
-    from supcore.networks.custom.builders import from_module
-    from supcore.networks.loading.guarding import guard
-    from supcore.perturbation import StereoPerturbation
-    from supcore.training import defend
-
-__all__ = [
-    "StereoPerturbation",
-    "UniversalAttack",
-    "accelerate",
-    "defend",
-    "from_module",
-    "guard",
-    "load_pretrained",
-    "make_sup",
-    "read_pair",
-]
+import lazy_loader
 
 # Let idle OpenMP threads sleep; this must be set before PyTorch is imported. By default they busy-wait, which makes a
 # prediction fifty times slower when two processes with two threads each share two cores.
@@ -41,4 +18,5 @@ if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
 # Keep this version equal to the one in pyproject.toml. Package metadata is unavailable with `--sdm conda`.
 __version__ = "0.14.0.dev0"
 
-__getattr__ = lazy_names(__name__)
+# The public names are listed in `__init__.pyi`, and imported on first use, so that planning a run needs no PyTorch.
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -12,13 +12,6 @@ The package and its main function have the same name, so ``from supcore import b
 the function with ``from supcore.benchmark import benchmark``.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from supcore.utils.imports import lazy_names
-
-if TYPE_CHECKING:
-    from supcore.benchmark.runner import benchmark
-
-__all__ = ["benchmark"]
-
-__getattr__ = lazy_names(__name__)
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

@@ -29,14 +29,6 @@ The names with ``rig_`` simulate a rig whose right camera has lost its calibrati
 only to the right view. Their magnitudes are in pixels of the given image, in degrees, in percent or in stops.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from supcore.utils.imports import lazy_names
-
-if TYPE_CHECKING:
-    from supcore.corruptions.apply import corrupt, corrupt_pair
-    from supcore.corruptions.registry import CORRUPTIONS, GROUPS, Corruption, chosen_corruptions, find_corruption
-
-__all__ = ["CORRUPTIONS", "GROUPS", "Corruption", "chosen_corruptions", "corrupt", "corrupt_pair", "find_corruption"]
-
-__getattr__ = lazy_names(__name__)
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

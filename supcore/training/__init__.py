@@ -10,26 +10,6 @@ errors ``before_after`` the training under new ``attacks``, which gives a ``defe
 protects checkpoints that cannot be resumed.
 """
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from supcore.utils.imports import lazy_names
-
-if TYPE_CHECKING:
-    from supcore.training.defense import defend
-    from supcore.training.finetuning import AlternatingFinetuning
-    from supcore.training.finetuning.sup_finetuning import AdversarialFinetuning
-    from supcore.training.options import Piecewise, TrainingOptions
-    from supcore.training.trainer import train_stereo
-    from supcore.training.validation import validate
-
-__all__ = [
-    "AdversarialFinetuning",
-    "AlternatingFinetuning",
-    "Piecewise",
-    "TrainingOptions",
-    "defend",
-    "train_stereo",
-    "validate",
-]
-
-__getattr__ = lazy_names(__name__)
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

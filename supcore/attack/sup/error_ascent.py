@@ -17,7 +17,10 @@ from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.device import forked_random_state
 
-NEARER, FARTHER, EITHER = 1, -1, 0  # the sign of the errors that an ascent seeks
+# The sign of the errors that an ascent seeks.
+NEARER = 1
+FARTHER = -1
+EITHER = 0
 LONGEST_STEP = 0.2  # the mean change of an element in the first step of a short ascent, in units of epsilon
 MOMENTUM = 0.9
 _MOST_TIMES_MEAN = 2.0  # no element moves more than this many times as far as the average element

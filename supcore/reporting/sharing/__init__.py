@@ -1,13 +1,5 @@
 """Share results as model cards (``cards``) or archives (``bundles``)."""
 
-from typing import TYPE_CHECKING
+import lazy_loader
 
-from supcore.utils.imports import lazy_names
-
-if TYPE_CHECKING:
-    from supcore.reporting.sharing.bundles import write_bundle
-    from supcore.reporting.sharing.cards import card
-
-__all__ = ["card", "write_bundle"]
-
-__getattr__ = lazy_names(__name__)
+__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

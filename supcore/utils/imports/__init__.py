@@ -1,4 +1,4 @@
-"""Check for optional packages, import names lazily, and import user code by its path, ``package.module:Name``.
+"""Check for optional packages, import modules lazily, and import user code by its path, ``package.module:Name``.
 
 Editing user code makes results stale. ``source_files`` finds the user's source files without running them, for planning
 a workflow, and ``code_hash`` finds the source files of an instantiated network.
@@ -38,42 +38,6 @@ def require_workflow(part: str, *packages: str) -> None:
     missing = [package for package in packages if find_spec(package) is None]
     if missing:
         raise ImportError(f"{part} needs {', '.join(missing)}: pip install '{EXTRA}'", name=EXTRA)
-
-
-def lazy_names(package: str) -> Callable[[str], Any]:
-    """Create a lazy ``__getattr__`` for a package, so that its lightweight modules work without loading PyTorch.
-
-    Names that the package imports under ``if TYPE_CHECKING`` are imported on first use, and are listed by ``dir()``.
-
-    Args:
-        package: the package's ``__name__``.
-    """
-    contents = vars(sys.modules[package])
-    file = Path(contents["__file__"])
-    contents["__dir__"] = lambda: sorted({*contents, *_late_imports(file)})
-
-    def get(name: str) -> Any:
-        modules = _late_imports(file)
-        if name not in modules:
-            raise AttributeError(f"module {package!r} has no attribute {name!r}")
-        # `__import__` with `fromlist` behaves like `from … import`, so it also finds submodules.
-        return getattr(__import__(modules[name], fromlist=[name]), name)
-
-    return get
-
-
-@cache
-def _late_imports(file: Path) -> dict[str, str]:
-    """Map each name that a file imports under ``if TYPE_CHECKING`` to the module that provides it."""
-    modules = {}
-    for block in ast.parse(file.read_text(encoding="utf-8")).body:
-        if not isinstance(block, ast.If):
-            continue
-        for statement in block.body:
-            if isinstance(statement, ast.ImportFrom):
-                for imported in statement.names:
-                    modules[imported.name] = statement.module or ""
-    return modules
 
 
 class LazyModule:

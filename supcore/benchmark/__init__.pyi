@@ -1,0 +1,3 @@
+from .runner import benchmark
+
+__all__ = ["benchmark"]
