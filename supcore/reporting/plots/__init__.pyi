@@ -1,0 +1,3 @@
+from . import bars, curves, style
+
+__all__ = ["bars", "curves", "style"]

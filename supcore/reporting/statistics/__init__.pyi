@@ -1,0 +1,3 @@
+from . import summary
+
+__all__ = ["summary"]
