@@ -23,8 +23,8 @@ worst:
 
 guard:
   about: Four pretrained networks with a guard, under attacks that know it
-  data: KITTI 2015, 190 further KITTI pairs
-  time: 7 hours
+  data: none; KITTI 2015 and 190 further KITTI pairs to recompute it
+  time: 1 minute; 7 hours to recompute it
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 

@@ -21,7 +21,7 @@ finetuning:
       - {dataset: kitti2015, split: train}
       - {dataset: kitti2015, split: validation}
       - {dataset: kitti_raw, split: train}
-    validation: {dataset: kitti2015, split: validation}  # only for the history; it selects nothing
+    validation: {dataset: kitti2015, split: validation}  # for the closing check; these pairs are also trained on
     image_size: [256, 640]
     crop_size: [128, 320]
     augmentation: {vertical_flip: 0, color: 0, view_color: 0}
