@@ -18,7 +18,8 @@ import click
 
 from supcore.cli.common.encoding import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
 from supcore.cli.common.options import continuable, examples
-from supcore.errors import SupError
+from supcore.errors import SupError, file_errors
+from supcore.utils.files import lookup
 from supcore.utils.imports import require_workflow
 
 OWN_CONFIG = Path("config/config.yaml")  # relative to the working directory; used without --configfile
@@ -281,8 +282,9 @@ def config_file(name: str | Path) -> str:
     from supcore.utils.files.package_files import resolve_path
 
     for path in map(resolve_path, (str(name), f"config/{name}")):
-        if Path(path).is_file():
-            return path
+        with file_errors(f"configuration {path}: cannot be read", "correct the path or the permissions"):
+            if lookup.is_file(Path(path)):
+                return path
     raise SupError(f"configuration {name}: not found here or among the bundled ones, such as paper.yaml")
 
 

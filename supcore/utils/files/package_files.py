@@ -36,7 +36,7 @@ def resolve_path[AnyPath: (str, Path)](path: AnyPath) -> AnyPath:
     place = Path(path)
     while any(sign in str(place) for sign in "*?{"):
         place = place.parent
-    if _is_for_users(place) and not _exists(place) and _exists(SHIPPED / place):
+    if _is_for_users(place) and _is_missing(place) and _exists(SHIPPED / place):
         return type(path)(SHIPPED / path)
     return path
 
@@ -60,6 +60,14 @@ def portable_path[AnyPath: (str, Path)](path: AnyPath) -> AnyPath:
 def _exists(path: Path) -> bool:
     """Return whether a path exists, without raising an error for names that ``Path.exists`` cannot handle."""
     return os.access(path, os.F_OK)
+
+
+def _is_missing(path: Path) -> bool:
+    """Return whether a relative path is known not to exist. A folder without permission may hide the user's file."""
+    for folder in path.parents[:-1]:
+        if folder.is_dir() and not os.access(folder, os.X_OK):
+            return False
+    return not _exists(path)
 
 
 def _is_for_users(path: Path) -> bool:

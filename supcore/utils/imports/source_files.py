@@ -9,7 +9,8 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from supcore.errors import SupError
+from supcore.errors import SupError, file_errors
+from supcore.utils.files import lookup
 from supcore.utils.imports import code_of, imported_names, module_sources, place_of, source_file_at
 
 
@@ -22,7 +23,9 @@ def located(name: str) -> tuple[Path | None, str]:
     if not (place.endswith(".py") or "/" in place or place.startswith(".")):
         return None, place
     file = Path(place).expanduser().absolute()
-    if not (file.suffix == ".py" and file.is_file()):
+    with file_errors(f"{place}: cannot be read", "correct the path or the permissions"):
+        is_python_file = file.suffix == ".py" and lookup.is_file(file)
+    if not is_python_file:
         raise SupError(f"network {name}: {place} is not a Python file; check the path, or write module:ClassName")
     top = Path(os.path.normpath(file)).with_suffix("")
     parts = [top.name]

@@ -21,7 +21,9 @@ from pathlib import Path
 import pytest
 import torch
 
+from supcore import load_pretrained
 from supcore.attack.sup.snapshots import load_snapshots
+from supcore.cli.run import config_file
 from supcore.data.dataset import find_pairs, load_pair
 from supcore.data.download import extract_member, load_registry, unpack
 from supcore.data.image_io import read_class_map, read_disparity, read_image
@@ -380,6 +382,7 @@ CLOSED = [
     ("closed/weights.pth", weights, f"{DENIED}check the path and its permissions"),
     ("closed/list.txt", read_exclusions, f"{DENIED}correct the path or the permissions"),
     ("closed/weights.yaml", load_registry, f"{DENIED}correct the path"),
+    ("closed folder/mine.py", lambda p: load_pretrained(f"{p}:build"), f"{DENIED}correct the path or the permissions"),
     ("closed/a.zip", unpacked, f"{DENIED}delete it"),
     ("read only/a.csv", lambda p: write_text(p, "x"), f"{DENIED}choose another folder"),
     ("read only/a.safetensors", SMALL.save, f"{DENIED}choose another folder"),
@@ -413,7 +416,7 @@ def places():
     unpack(make_zip(folder / "good.zip", {"a": b"content"}), folder / "unpacked")  # imports what is closed to others
     load_registry(Path(__file__).parents[4] / "config/weights.yaml")  # likewise
     find_pairs(folder / "read only/training/image_2", folder / "read only/training/image_3")  # likewise
-    (folder / "closed folder").mkdir(mode=0)
+    (folder / "closed folder").chmod(0)
     (folder / "closed images/training/image_2").chmod(0)
     for path in (folder / "read only", *(folder / "read only").rglob("*"), folder):
         path.chmod(0o555 if path.is_dir() else 0o444)
@@ -434,3 +437,13 @@ def test_the_error_names_the_file_or_folder_without_permission(places):
     places.chmod(0o711)  # as a folder of several users may be
     with ordinary_user():
         assert find_pairs(places / "read only/training/image_2", places / "closed images/training/image_3")
+
+
+def test_a_bundled_file_does_not_replace_one_in_a_folder_without_permission(places, monkeypatch):
+    places.chmod(0o755)
+    (places / "config").mkdir()
+    (places / "config/paper.yaml").write_text("device: cpu")
+    (places / "config").chmod(0)
+    monkeypatch.chdir(places)
+    with ordinary_user(), pytest.raises(SupError, match=r"config/paper\.yaml: cannot be read \(Permission denied\)"):
+        config_file("config/paper.yaml")
