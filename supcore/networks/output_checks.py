@@ -116,14 +116,16 @@ class OutputCheck:
         failed_checks = []
         if fit.depth_product is not None:
             text = f"{name}: its output seems to be a depth, since {number_text(fit.depth_product)} divided by it fits"
-            inverse = np.divide(np.float32(fit.depth_product), values, out=np.zeros_like(values), where=values != 0)
+            with np.errstate(over="ignore"):  # an infinite disparity counts as unknown
+                inverse = np.divide(np.float32(fit.depth_product), values, out=np.zeros_like(values), where=values != 0)
             if _beats_a_plane(*views, inverse):
                 failed_checks.append(
                     FailedCheck(
                         f"{text} the images; return that quotient, which is the disparity in pixels", is_strong=True
                     )
                 )
-        if fit.is_of_right_view:
+        # Mirrored, the right view becomes the left one.
+        if fit.is_of_right_view and _beats_a_plane(np.fliplr(views[1]), np.fliplr(views[0]), np.fliplr(values).copy()):
             failed_checks.append(
                 FailedCheck(
                     f"{name}: its output fits the right view better than the left; return the left view's disparity",
@@ -152,8 +154,12 @@ class OutputCheck:
 
 def _beats_a_plane(left: Image, right: Image, disparity: Map) -> bool:
     """Return whether an H×W map fits the images better than its constant median, which suffices for a flat scene."""
+    # Judge both on the same pixels. Otherwise, a map would win by moving its worst matches out of the right view.
+    matches = np.arange(disparity.shape[1]) - disparity
+    is_judged = (disparity != 0) & (matches >= 0) & (matches <= disparity.shape[1] - 1)
+    plane = np.where(is_judged, np.nanmedian(disparity[disparity != 0]), np.float32(0))
     of_map = fit_of(left, right, disparity)
-    of_plane = fit_of(left, right, np.full_like(disparity, np.nanmedian(disparity[disparity != 0])))
+    of_plane = fit_of(left, right, plane)
     return of_map is not None and of_plane is not None and of_map.mismatch < _AHEAD_OF_PLANE * of_plane.mismatch
 
 

@@ -9,6 +9,7 @@ from supcore.data import find_pairs
 from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
 from supcore.networks import StereoNetwork
+from supcore.networks.output_checks import OutputCheck
 from tests.unit.attack.streets import streets
 from tests.unit.cli.command import STREETS
 
@@ -97,6 +98,17 @@ def test_nan_under_a_perturbation_counts_as_wrong_and_stops_nothing(samples, cap
 @pytest.mark.parametrize("change", [lambda d: d, marked(0), torch.round, lambda d: d + 30, lambda d: 0 * d + 96])
 def test_the_output_of_a_matcher_that_is_right_or_merely_bad_passes(change, samples, caplog):
     evaluate_pairs(Changed(change), None, samples)
+    assert caplog.text == ""
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize(("unmatched", "left_border"), [(1e-40, 12), (0.01, 12), (14.0, 0)])
+@pytest.mark.parametrize("shift", [4, 9])
+def test_a_flat_scene_with_unmatched_borders_passes(shift, unmatched, left_border, caplog):
+    left = 0.45 + 0.1 * torch.rand(1, 3, 64, 64, generator=torch.Generator().manual_seed(0))
+    disparity = torch.full((1, 1, 64, 64), unmatched)
+    disparity[..., left_border:-4] = shift
+    OutputCheck()("network", left, left.roll(-shift, 3), disparity, is_foreign=True)
     assert caplog.text == ""
 
 
