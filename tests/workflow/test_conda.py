@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 import supcore
-from tests.workflow.conftest import REPOSITORY, copy_repository
+from tests.workflow.conftest import REPOSITORY, SMOKE, copy_repository
 
 PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["project"]
 
@@ -61,7 +61,7 @@ def test_the_transfer_table_is_made_from_snakemake_alone(tmp_path):
 
     # The smallest run that has every rule of the table.
     only_psmnet = 'networks={"aanet": null}'
-    options = ("--configfile", "tests/workflow/config/smoke.yaml", "--config", only_psmnet)
+    options = ("--configfile", SMOKE, "--config", only_psmnet)
     run(base / "bin/snakemake", "--sdm", "conda", "--cores", "all", "results/tables/transfer.csv", *options)
 
     table = pd.read_csv(clone / "results/tables/transfer.csv")

@@ -135,7 +135,7 @@ def test_the_command_has_its_files(environment, tmp_path):
     assert "demo, kitti15" in run([environment / "supcore", "networks"], tmp_path)
     report = run([environment / "supcore", "doctor", "raft_stereo_realtime", "--size", "256x256"], tmp_path)
     assert "demo weights, psmnet: intact" in report
-    assert report.endswith("everything works\n")
+    assert "everything works" in report.splitlines()  # messages about compiling the kernels may follow
     write_kitti(tmp_path, (160,), ("image_2", "image_3"), ("disp_occ_0", "disp_noc_0"), seed=0)
     pairs = ["--dataset", "kitti2015", "--root", tmp_path, "--image-size", "64x128"]
     shown = run([environment / "supcore", "evaluate", "--network", "psmnet", "--weights", "demo", *pairs], tmp_path)
