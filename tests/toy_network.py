@@ -11,6 +11,7 @@ import torch.nn.functional as F
 from torch import nn
 
 from supcore.networks import StereoNetwork, conv_norm_2d, expected_disparity, masked_smooth_l1
+from supcore.networks.passes import Passes
 
 MAX_DISPARITY = 16
 
@@ -51,6 +52,12 @@ class Toy(StereoNetwork):
         valid = target > 0
         (first,) = output.auxiliary
         return masked_smooth_l1(output.disparity, target, valid) + 0.5 * masked_smooth_l1(first, target, valid)
+
+
+def gradients_of_mean(network, left, right):
+    """The gradients of the mean disparity for both views, as an attack computes them."""
+    passes = Passes.of(network)
+    return passes.gradients(lambda *views: passes.output(*views).disparity.mean(), left, right)[1]
 
 
 def build_toy(seed=0, **options):

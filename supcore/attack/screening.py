@@ -3,25 +3,23 @@
 import math
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from copy import copy
-from functools import lru_cache
+from functools import lru_cache, partial
 from statistics import fmean
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.attack.batch_size import Batches
 from supcore.attack.options import SEARCHED_PAIRS
-from supcore.attack.search_utils import evenly_spaced, seeded_prediction
+from supcore.attack.search_utils import evenly_spaced
 from supcore.data.dataset import StereoPair
-from supcore.evaluation.predictions import NOT_FINITE
 from supcore.metrics import bad_pixels, d1_error, valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
-from supcore.networks.output_checks import network_name
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
-from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
+from supcore.utils.runtime.device import upload
 
 BAND_HEIGHT = 48  # the minimum height in px of a band in a composite pair; in narrower bands, seams would dominate
 MOST_BANDS = 4
@@ -58,7 +56,6 @@ class SearchContext:
         epsilon: the bound of the perturbations, in intensity units.
         with_margin: whether barely wrong pixels count only half, because they may be correct in other scenes, whose
             disparities differ by a few pixels.
-        batches: the batch size; by default, it is chosen for the network.
         as_evaluated: whether to compute clean predictions as an evaluation does, without passing a generator.
     """
 
@@ -68,7 +65,6 @@ class SearchContext:
         pairs: Sequence[StereoPair],
         epsilon: float,
         with_margin: bool = True,
-        batches: Batches | None = None,
         as_evaluated: bool = False,
     ) -> None:
         self._with_margin = with_margin
@@ -77,7 +73,8 @@ class SearchContext:
         self.epsilon = epsilon
         height, width = pairs[0].disparity.shape[-2:]
         self.size = (height, width)
-        self._batches = batches or Batches.suiting(network, pairs)
+        self._passes = Passes.of(network)
+        self._batches = self._passes.batches(pairs)
         self._as_evaluated = as_evaluated
         self._on_device: dict[int, SearchPair] = {}
 
@@ -133,36 +130,25 @@ class SearchContext:
     def whole(self, tiles: Tensor) -> Tensor:
         """Repeat 2×3×h×w tiles to the image size, and return them on the network's device: 2×3×H×W."""
         height, width = self.size
-        tiles = tiles.to(self.network.device).clamp(-self.epsilon, self.epsilon)
+        tiles = upload(tiles, self.network.device).clamp(-self.epsilon, self.epsilon)
         return tiles.repeat(1, 1, -(-height // tiles.shape[2]), -(-width // tiles.shape[3]))[..., :height, :width]
 
     def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
         """Return the :meth:`error` of each trial, which consists of a :meth:`whole` perturbation and a ``Mix``."""
-
-        def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[float]:
-            left, right, reference = self._perturbed(batch)
-            disparity = seeded_prediction(self.network, 0, left, right, **self.network._foreign.search_options)
-            errors = d1_error(disparity, reference).double()
-            if self._with_margin:
-                errors = (errors + bad_pixels(disparity, reference, CLEARLY_WRONG)) / 2
-            return errors.tolist()
-
-        return self._batches.map(of_batch, trials)
+        if not self._with_margin:
+            return [d1 for (d1,) in self._measured(trials, [d1_error], seed=0, exact=False)]
+        metrics = [d1_error, partial(bad_pixels, limit=CLEARLY_WRONG)]
+        return [(d1 + clearly) / 2 for d1, clearly in self._measured(trials, metrics, seed=0, exact=False)]
 
     def reported_errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
         """Return D1 and bad-1 in percent for trials as in :meth:`errors`, predicting as a regular evaluation does."""
+        return [(d1, bad1) for d1, bad1 in self._measured(trials, [d1_error, partial(bad_pixels, limit=1)])]
 
-        def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
-            left, right, reference = self._perturbed(batch)
-            disparity = self.network.predict(left, right)
-            is_finite = disparity.isfinite().flatten(1).all(dim=1).double()
-            numbers = torch.stack((d1_error(disparity, reference), bad_pixels(disparity, reference, 1), is_finite))
-            d1, bad1, finite = numbers.tolist()  # copy to the CPU once, because each copy waits for the GPU
-            if not all(finite):
-                report_failed_checks(FailedCheck(f"{network_name(self.network)}: {NOT_FINITE}"))
-            return list(zip(d1, bad1, strict=True))
-
-        return self._batches.map(of_batch, trials)
+    def _measured(self, trials: Sequence[tuple[Tensor, Mix]], metrics: Sequence[Any], **how: Any) -> list[list[float]]:
+        """Return the metrics of each trial. ``how`` is passed to :meth:`~supcore.networks.passes.Passes.errors`."""
+        with self._passes as passes:
+            rows = self._batches.map(lambda batch: list(passes.errors(*self._perturbed(batch), metrics, **how)), trials)
+        return torch.stack(rows).tolist() if rows else []
 
     @property
     def batch(self) -> int:
@@ -183,7 +169,7 @@ class SearchContext:
             device = self.network.device
             pair = self.pairs[index]
             left, right = pair.views(device)
-            reference = pair.disparity[None].to(device)
+            reference = upload(pair.disparity[None], device)
             if not valid_pixels(pair.disparity).any():
                 # Use a fixed seed, because a resumed run reaches this point with a different random state.
                 reference = repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)

@@ -1,24 +1,19 @@
-"""Helpers for attack searches: seeded predictions, pair selection, and a consistency check against the evaluation."""
+"""Helpers for attack searches: pair selection, and a consistency check against the evaluation."""
 
 from collections.abc import Sequence
 
-import torch
 from torch import Tensor
 
-from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
+from supcore.networks.passes import Passes
 from supcore.ops.convolution_kernels import VARIABLE
+from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 # The largest tolerated D1, in percent, between the predictions with and without the fast convolution kernels.
 MOST_CHANGED_BY_KERNELS = 1.0
-
-
-def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor, **options: bool) -> Tensor:
-    """Predict N×1×H×W disparities in pixels for N×3×H×W views, seeding a stochastic network with ``seed``."""
-    return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(seed)), **options)
 
 
 def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
@@ -26,8 +21,8 @@ def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> 
     if not network._foreign.search_options:
         return
     reported = repeatable_prediction(network, left, right)
-    searched = repeatable_prediction(network, left, right, **network._foreign.search_options)
-    changed = float(d1_error(searched, reported).mean())
+    with forked_random_state(network.device, 0):
+        changed = float(Passes.of(network).errors(left, right, reported, seed=0, exact=False).mean())
     if changed > MOST_CHANGED_BY_KERNELS:
         text = (
             f"{network_name(network)}: under the strongest perturbation, our kernels change {changed:.1f} % of its "

@@ -15,15 +15,14 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX, is_far_ahead
-from supcore.errors import NoGradientError
+from supcore.errors import NoGradientError, NotFiniteError
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, predict, predict_each
-from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.finite_differences import slope_ratios
+from supcore.networks.passes import Passes
 from supcore.utils.runtime.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255
@@ -103,8 +102,8 @@ def change_by_a_view(network: StereoNetwork, left: Tensor, right: Tensor) -> flo
     row, so the disparities of a network that compares the views must change.
     """
     clean = predict(network, left, right)
-    change_by_right = d1_error(predict(network, left, right.flip(2)), clean).mean()
-    change_by_left = d1_error(predict(network, left.flip(2), right), clean).mean()
+    change_by_right = Passes.measure(predict(network, left, right.flip(2)), clean).mean()
+    change_by_left = Passes.measure(predict(network, left.flip(2), right), clean).mean()
     return float(torch.minimum(change_by_left, change_by_right))
 
 
@@ -115,25 +114,23 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor, counted: Tenso
     The result is zero if the gradient is missing or not finite, because no attack could use it. Every call uses the
     same random seed. Disparities outside the N×1×H×W mask ``counted`` are treated as zero.
     """
-    no_gradient = torch.zeros(len(left), 2, *left.shape[1:], device=left.device)
+    passes = Passes.of(network)
+
+    def mean_disparity(index: int, views: Tensor) -> Tensor:
+        disparity = passes.output(*views.unbind(1), torch.Generator().manual_seed(0), finest_only=True).disparity
+        return (disparity if counted is None else disparity * counted[index]).mean()
+
+    pairs = torch.stack((left, right), dim=1)
     gradients = []
-    with frozen(network, pixels=left[0, 0].numel()), forked_random_state(left.device):
-        for index, (one_left, one_right) in enumerate(zip(left.split(1), right.split(1), strict=True)):
-            seed_everything(0, left.device)
-            views = torch.stack((one_left, one_right), dim=1).requires_grad_()
-            random_options = network.random_options(torch.Generator().manual_seed(0))
-            try:
-                disparity = network(*views.unbind(1), **random_options).disparity
-            except NoGradientError:
-                return no_gradient
-            if not disparity.requires_grad:
-                return no_gradient
-            if counted is not None:
-                disparity = disparity * counted[index]
-            (pair_gradient,) = network._foreign.gradients(network, disparity.mean(), [views])
-            if pair_gradient is None or not pair_gradient.isfinite().all():
-                return no_gradient
-            gradients.append(pair_gradient)
+    try:
+        with passes, forked_random_state(left.device):
+            for index, views in enumerate(pairs.split(1)):
+                seed_everything(0, left.device)
+                loss, (of_views,) = passes.gradients(partial(mean_disparity, index), views)
+                passes.require(loss.isfinite() | of_views.isfinite().all(), NotFiniteError())
+                gradients.append(of_views)
+    except NoGradientError, NotFiniteError:
+        return torch.zeros_like(pairs)
     return torch.cat(gradients)
 
 

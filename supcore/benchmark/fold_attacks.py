@@ -139,14 +139,12 @@ class FoldAttacks:
         self._run = run
         self._origin = origin
         # Selecting pool SUPs on the test pairs is valid: they were optimized elsewhere, and the maximum is reported.
-        self._tested = SearchContext(
-            network, fold.tested, EPSILON, with_margin=False, batches=run.batches, as_evaluated=True
-        )
+        self._tested = SearchContext(network, fold.tested, EPSILON, with_margin=False, as_evaluated=True)
 
     def attack(self) -> None:
         """Search for stripes on the training pairs, refine them by gradients or sums of waves, and test the best."""
         effort = self._effort
-        context = SearchContext(self._network, self.fold.attacked, EPSILON, batches=self._run.batches)
+        context = SearchContext(self._network, self.fold.attacked, EPSILON)
 
         numbers = self._once("stripes", partial(race_stripes, context, effort.stripes, self._generator("stripes")))
         waves = [Wave(*wave) for wave in numbers]
@@ -428,13 +426,13 @@ class FoldAttacks:
         """Compute the errors on clean images and under noise with a regular evaluation, which checks the output."""
         tested = self.fold.tested
 
-        def measure(batch: int) -> dict[Any, Any]:
-            target = replace(evaluation_target(self._network, tested, batch), metrics=["bad1"])
+        def measure() -> dict[Any, Any]:
+            target = replace(evaluation_target(self._network, tested), metrics=["bad1"])
             records = evaluate(target, controls(self._network, tested, self._run.seed))
             counted = records[(records["reference"] == reference_for(tested)) & (records["n_valid"] > 0)]
             return {source: rows[["d1", "bad1"]].to_dict("list") for source, rows in counted.groupby("source")}
 
-        by_source = self._once("errors under controls", partial(self._run.batches.attempt, measure))
+        by_source = self._once("errors under controls", measure)
         return {source: Errors(**errors) for source, errors in by_source.items()}
 
     def _once(self, name: str, work: Any, entries: Sequence[PoolEntry] = ()) -> Any:

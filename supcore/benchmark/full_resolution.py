@@ -9,9 +9,9 @@ from supcore.benchmark.pool import PoolEntry
 from supcore.benchmark.result import BenchmarkResult
 from supcore.data.dataset import StereoPair, load_pair
 from supcore.errors import sanitized
-from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
+from supcore.networks.passes import Passes
 
 
 def whole_scene_errors(
@@ -58,5 +58,5 @@ def _clean_and_attacked(network: StereoNetwork, scene: StereoPair, winner: PoolE
     errors = []
     for left, right in (clean, sup(*clean)):
         disparity = repeatable_prediction(network, left, right, as_evaluated=True)
-        errors.append(float(d1_error(disparity.cpu(), scene.disparity[None])))
+        errors.append(float(Passes.measure(disparity.cpu(), scene.disparity[None])))
     return errors

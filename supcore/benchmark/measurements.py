@@ -5,7 +5,6 @@ from collections.abc import Sequence
 import pandas as pd
 import torch
 
-from supcore.attack.batch_size import Batches
 from supcore.attack.search_utils import evenly_spaced
 from supcore.benchmark import attacks
 from supcore.benchmark.attacks import EPSILON, TILE
@@ -68,7 +67,7 @@ def errors_under_single_attacks(
     ]
     if has_gradient:
         conditions.append(Condition(APGD, perturb=attacks.apgd(network, is_random, run)))
-    return _on_single_pairs(network, pairs, conditions, run)
+    return _on_single_pairs(network, pairs, conditions)
 
 
 def errors_under_longer_attack(
@@ -76,15 +75,14 @@ def errors_under_longer_attack(
 ) -> pd.Series[float]:
     """Compute D1 under Auto-PGD with more steps, as an additional column for :func:`errors_under_single_attacks`."""
     longer = Condition(APGD, perturb=attacks.apgd(network, is_random, run, is_longer=True))
-    return _on_single_pairs(network, pairs, [longer], run)[APGD]
+    return _on_single_pairs(network, pairs, [longer])[APGD]
 
 
 def _on_single_pairs(
-    network: StereoNetwork, pairs: Sequence[StereoPair], conditions: Sequence[Condition], run: RunState | None
+    network: StereoNetwork, pairs: Sequence[StereoPair], conditions: Sequence[Condition]
 ) -> pd.DataFrame:
     chosen = [pairs[index] for index in single_pairs(pairs)]
-    batches = run.batches if run else Batches()
-    records = batches.attempt(lambda size: evaluate(evaluation_target(network, chosen, size), conditions))
+    records = evaluate(evaluation_target(network, chosen), conditions)
     counted = records[(records["reference"] == reference_for(chosen)) & (records["n_valid"] > 0)]
     return counted.pivot(index="image", columns="source", values="d1").astype(float)
 
@@ -109,8 +107,8 @@ def reference_for(pairs: Sequence[StereoPair]) -> str:
     return "ground_truth" if has_truth else "clean"
 
 
-def evaluation_target(network: StereoNetwork, pairs: Sequence[StereoPair], on_gpu: int = 1) -> Target:
-    """Create the evaluation target. The batch size is ``on_gpu`` on a GPU, and is limited by pixel count on a CPU."""
+def evaluation_target(network: StereoNetwork, pairs: Sequence[StereoPair]) -> Target:
+    """Create the evaluation target. On a CPU, the batch size is limited by the number of pixels."""
     height, width = image_size_of(pairs)
     on_cpu = max(1, PIXELS_AT_ONCE // (height * width))
-    return Target(network, pairs, clean_predictions=True, batch=on_cpu if network.device.type == "cpu" else on_gpu)
+    return Target(network, pairs, clean_predictions=True, batch=on_cpu if network.device.type == "cpu" else None)

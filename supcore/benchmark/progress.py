@@ -5,11 +5,11 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from torch import Tensor
 from tqdm import tqdm
 
 from supcore.attack.options import DECIDED_ERROR
 from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 from supcore.utils.runtime.progress import Pace
 
 SECONDS_BETWEEN_LINES = 30
@@ -113,24 +113,16 @@ class Progress:
 @contextmanager
 def counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[None]:
     """Count the passes through a network within the context, except for trial calls, and close ``progress`` on exit."""
-    estimate = network.estimate
-    is_method = "estimate" not in vars(network)
 
-    def counted(left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
-        maps = estimate(left, right, **options)
-        if not network._foreign._is_trial():
-            cost = PassCost(gradients=len(left)) if left.requires_grad else PassCost(predictions=len(left))
-            progress.advance(*cost)
-        return maps
+    def count(pairs: int, with_gradients: bool) -> None:
+        progress.advance(*(PassCost(gradients=pairs) if with_gradients else PassCost(predictions=pairs)))
 
-    # Patch `estimate`: a forward hook would miss `predict`, and a wrapper module would hide the network's class.
-    vars(network)["estimate"] = counted
+    passes = Passes.of(network)
+    passes.on_pass = count
     try:
         yield
     finally:
-        vars(network)["estimate"] = estimate
-        if is_method:
-            del vars(network)["estimate"]
+        passes.on_pass = None
         progress.close()
 
 

@@ -8,7 +8,6 @@ from typing import Any, cast
 import torch
 from torch import Tensor
 
-from supcore.attack.batch_size import Batches
 from supcore.benchmark.progress import PassCost, Progress
 from supcore.benchmark.version import LAST_RELEASES, retired_protocol
 from supcore.errors import SupError
@@ -38,9 +37,6 @@ class RunState:
         seed: the seed of the benchmark.
         progress: counts the work.
 
-    Attributes:
-        batches: the batch size for passes through the network.
-
     Examples:
         >>> run = RunState()
         >>> run.once("an attack", lambda: 1), run.once("an attack", lambda: 2)
@@ -50,7 +46,6 @@ class RunState:
     def __init__(self, seed: int = 0, progress: Progress | None = None) -> None:
         self.seed = seed
         self.progress = progress or Progress()
-        self.batches = Batches()
         self._finished: dict[str, dict[str, Any]] = {}
         self._unfinished: dict[str, dict[str, Any]] = {}
         self._checkpoint: Path | None = None

@@ -14,8 +14,6 @@ import pandas as pd
 import torch
 from torch.utils.data import Dataset
 
-from supcore.attack.attacked_networks import frozen
-from supcore.attack.batch_size import Batches
 from supcore.benchmark import checks
 from supcore.benchmark.aggregation import remove_intervals
 from supcore.benchmark.attacks import EPSILON
@@ -47,6 +45,7 @@ from supcore.evaluation.sup_names import epsilon_text
 from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of
 from supcore.networks.guard.network import unguarded
+from supcore.networks.passes import Passes, frozen
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of
@@ -164,13 +163,12 @@ def benchmark(
         judge_matcher(network, chosen.tested)
         seed_everything(0, network.device)  # for networks that use the global random number generator
         progress("checks")
-        numbers, seconds, batches = _check(network, chosen)
+        numbers, seconds = _check(network, chosen)
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
         is_random = numbers["change_again"] > checks.MOST_CHANGE_AGAIN
 
         # Set up the attacks, and resume from the checkpoint if there is one.
         run = RunState(seed, Progress(log))
-        run.batches = batches
         # Reseed only now, so that the preceding checks do not depend on the user's seed.
         if seed != 0:
             seed_everything(run.seed_of(0), network.device)
@@ -312,20 +310,19 @@ def _job(network: StereoNetwork, identity: dict[str, Any], pairs: BenchmarkPairs
     }
 
 
-def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, float], PassCost, Batches]:
+def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, float], PassCost]:
     """Run the checks that need no attack, and return their values for :func:`supcore.benchmark.checks.warnings_of`.
 
-    Also return the seconds per prediction and per gradient pass for one pair, excluding the slower first passes, and
-    the batch size. The batch size is chosen here because the network must not process any pair before the first check.
+    Also return the seconds per prediction and per gradient pass for one pair, excluding the slower first passes.
     """
     left, right = stack_pairs(pairs.tested[: scale_by_image_size(CHECKED_PAIRS, pairs.tested)]).views(network.device)
     numbers = {"change_again": checks.change_again(network, left, right)}
-    batches = Batches.suiting(network, pairs.tested)
+    batches = Passes.of(network).batches(pairs.tested)  # only now, since the first check needs an unused network
     begin = time.perf_counter()
     numbers["change_by_a_view"] = checks.change_by_a_view(network, left, right)
     of_prediction = (time.perf_counter() - begin) / (3 * len(left))  # the check predicts every pair three times
     if network.target_only:
-        return numbers, PassCost(of_prediction), batches
+        return numbers, PassCost(of_prediction)
 
     gradients = checks.gradient(network, left, right)
     numbers["largest_gradient"] = float(gradients.abs().max())
@@ -338,4 +335,4 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, flo
     # At reduced precision, the finite-difference steps would be lost to rounding.
     if gradients.any() and network.precision == "float32" and not network.is_quantized:
         numbers["evenness"] = batches.attempt(partial(checks.evenness, network, left, right, gradients))
-    return numbers, PassCost(of_prediction, of_gradient), batches
+    return numbers, PassCost(of_prediction, of_gradient)

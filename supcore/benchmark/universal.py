@@ -30,6 +30,7 @@ from supcore.benchmark.run_state import RunState
 from supcore.benchmark.stored_proofs import shipped_proofs
 from supcore.evaluation.shifted_view_check import following
 from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 LEAST_EFFORT = 1  # below this effort, a run is a quick trial, in which a low error does not lead to the whole pool
@@ -61,7 +62,6 @@ class UniversalAttacks:
     ) -> None:
         self._network = network
         self._tested = pairs.tested
-        self._batches = run.batches
         self._progress = run.progress
         self._indices_of_folds = pairs.folds
         self._has_gradient = has_gradient
@@ -142,7 +142,7 @@ class UniversalAttacks:
                 )
 
         moved = [self._tested[index] for index in evenly_spaced(range(len(self._tested)), MOVED_PAIRS)]
-        numbers |= self._batches.attempt(partial(following, network, moved))
+        numbers |= Passes.of(network).batches(moved).attempt(partial(following, network, moved))
         tuned_on = set(tuning_hashes(network))
         numbers["tuned_pairs"] = sum(len(tuned_on.intersection(fold.tested_hashes)) for fold in self._folds)
         if self._has_gradient:

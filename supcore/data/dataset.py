@@ -34,6 +34,7 @@ from supcore.data.plausibility import check_pairs, doubt_cropping, views_of
 from supcore.errors import SupError
 from supcore.utils.files.lookup import is_dir, is_file
 from supcore.utils.files.package_files import resolve_path
+from supcore.utils.runtime.device import upload
 from supcore.utils.validation.limits import LONGEST_SIDE, check_limit
 from supcore.utils.validation.plausibility import report_failed_checks
 
@@ -60,10 +61,19 @@ class StereoPair:
 
     def views(self, device: torch.device | str = "cpu") -> tuple[Tensor, Tensor]:
         """Return both views on ``device`` as network inputs: N×3×H×W float32 in [0, 1], with N = 1 for one pair."""
-        left = to_unit_range(self.left).to(device)
-        right = to_unit_range(self.right).to(device)
+        left = to_unit_range(upload(self.left, device))
+        right = to_unit_range(upload(self.right, device))
         is_batch = left.dim() == 4
         return (left, right) if is_batch else (left[None], right[None])
+
+    def to(self, device: torch.device | str) -> StereoPair:
+        """Return the pair on ``device``, with unchanged dtypes."""
+        return StereoPair(*(upload(part, device) for part in vars(self).values()))
+
+    @property
+    def nbytes(self) -> int:
+        """The size of all four tensors in bytes."""
+        return sum(part.nbytes for part in vars(self).values())
 
 
 class StereoDataset(Dataset[StereoPair]):
@@ -273,7 +283,8 @@ def stack_pairs(pairs: Sequence[StereoPair]) -> StereoPair:
 
 def to_unit_range(image: Tensor) -> Tensor:
     """Convert 8-bit values to float32 in [0, 1]."""
-    return image.to(torch.float32) / 255
+    # Given a Python number, a GPU would multiply by its reciprocal, which changes the last bit of some values.
+    return image.to(torch.float32) / torch.full((), 255, dtype=torch.float32, device=image.device)
 
 
 def resize_image(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -10,16 +10,20 @@
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from itertools import batched, chain
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pandas as pd
+import torch
 from torch import Tensor
 
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.metric_registry import METRICS
 from supcore.evaluation.predictions import Prediction, Target, predict_attacked
 from supcore.metrics import valid_pixels
+from supcore.networks.passes import MOST_UNREAD, Passes
 from supcore.utils.files import atomic_path
 
 # The last columns of the per-image table, if no additional metric is measured.
@@ -45,9 +49,10 @@ def evaluate(target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
     """
     metrics = metrics_of(target, targeted=any(condition.goal for condition in conditions))
     rows = []
-    for prediction in predict_attacked(target, conditions):
-        for reference in prediction.references:
-            rows += image_errors(prediction, reference, metrics)
+    with Passes.of(target.network):
+        measured = (_measure(each, metrics) for each in predict_attacked(target, conditions))
+        for of_round in batched(chain.from_iterable(measured), MOST_UNREAD):  # noqa: B911
+            rows += _read(of_round)
 
     # Rows that differ only in their source keep the order of the conditions.
     label_columns = list(conditions[0].labels)
@@ -81,34 +86,63 @@ def image_errors(
         metrics: the metrics by column name.
         mask: N×1×H×W bool. Pixels outside the mask are ignored.
     """
-    condition = prediction.condition
-    expected = prediction.references[reference]
+    return _read(_measure(prediction, metrics, [reference], mask))
+
+
+class _Unread(NamedTuple):
+    """The N×(1 + M) numbers of valid pixels and metrics of a batch against one reference, on the network's device."""
+
+    condition: Condition
+    reference: str
+    images: Sequence[int]
+    columns: Sequence[str]
+    values: Tensor
+
+
+def _measure(
+    prediction: Prediction, metrics: Mapping[str, Measure], references: Sequence[str] = (), mask: Tensor | None = None
+) -> list[_Unread]:
+    """Compute the errors of a batch against the given references, by default against all."""
     # Pass `mask` only if it is given, because the metric for targeted SUPs does not accept this argument.
     options = {} if mask is None else {"mask": mask}
-    counts = valid_pixels(expected, **options).flatten(1).sum(1).tolist()
-    errors = {}
+    measures: list[Measure] = [lambda _, expected: valid_pixels(expected, **options).flatten(1).sum(1)]
     for column, metric in metrics.items():
-        # Percentage metrics count non-finite pixels as wrong. For the EPE, replace them with 0 to keep the mean finite.
-        disparity = prediction.disparity.nan_to_num(0, 0, 0) if column == "epe" else prediction.disparity
-        errors[column] = metric(disparity, expected, **options).tolist()
+        measure = partial(metric, **options)
+        measures.append(partial(_without_gaps, measure) if column == "epe" else measure)
 
+    unread = []
+    for reference in references or prediction.references:
+        values = Passes.measure(prediction.disparity, prediction.references[reference], measures)
+        unread.append(_Unread(prediction.condition, reference, prediction.batch.images, list(metrics), values))
+    return unread
+
+
+def _without_gaps(metric: Measure, disparity: Tensor, reference: Tensor) -> Tensor:
+    """Treat pixels that are not finite as 0, which keeps a mean finite. Percentages count them as wrong instead."""
+    return metric(disparity.nan_to_num(0, 0, 0), reference)
+
+
+def _read(unread: Sequence[_Unread]) -> list[Row]:
+    """Copy errors from the device at once, and return one row for each image and reference."""
+    numbers = iter(torch.cat([each.values for each in unread]).tolist())
     rows = []
-    for number, image in enumerate(prediction.batch.images):
-        row: Row = {
-            "source": condition.source,
-            "size": condition.size,
-            "epsilon": condition.epsilon,
-            "seed": condition.seed,
-            **condition.labels,
-            "reference": reference,
-            "image": image,
-        }
-        for column, values in errors.items():
-            # The metrics return 0 for an image without a valid pixel. Such a 0 would lower the mean over the images, so
-            # it is left out.
-            row[column] = values[number] if counts[number] > 0 else None
-        row["n_valid"] = counts[number]
-        rows.append(row)
+    for condition, reference, images, columns, _ in unread:
+        for image in images:
+            count, *errors = next(numbers)
+            row: Row = {
+                "source": condition.source,
+                "size": condition.size,
+                "epsilon": condition.epsilon,
+                "seed": condition.seed,
+                **condition.labels,
+                "reference": reference,
+                "image": image,
+            }
+            for column, error in zip(columns, errors, strict=True):
+                # The metrics return 0 for an image without a valid pixel, which would lower the mean over the images.
+                row[column] = error if count > 0 else None
+            row["n_valid"] = int(count)
+            rows.append(row)
     return rows
 
 

@@ -8,6 +8,7 @@ from torch import Tensor
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 from supcore.utils.runtime.device import forked_random_state
 
 # Settings for the check that shifts the right view and expects the disparities to change by the same amount.
@@ -32,9 +33,8 @@ def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) 
         right: the same shape.
         draw: the seed of all random numbers in the network.
     """
-    # Do not switch the network to evaluation mode, because a check may test the mode that the caller has set.
     with forked_random_state(left.device, draw):
-        return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(draw)))
+        return Passes.of(network).predict(left, right, torch.Generator().manual_seed(draw))
 
 
 def following(network: StereoNetwork, pairs: Sequence[StereoPair], batch: int = 1) -> dict[str, float]:

@@ -113,6 +113,7 @@ class StereoNetwork(nn.Module, ABC):
     architecture: str | None = None
     precision: Precision = "float32"
     _has_few_channels: ClassVar[bool] = False  # with few channels, most layers are fastest in channels-first format
+    _searches_in_bfloat16: ClassVar[bool] = False  # whether attacks reach the same error with it; not inherited
     _folded_entries: tuple[str, ...] = ()  # state dict keys that `accelerate` removed by folding batch norms
     _mean: Tensor
     _std: Tensor
@@ -184,6 +185,10 @@ class StereoNetwork(nn.Module, ABC):
         if generator is None or not self.takes_generator:
             return {}
         return {"generator": generator}
+
+    def _noise_for(self, left: Tensor, generator: torch.Generator | None) -> list[Tensor]:
+        """Draw the option ``noise`` that equals passing ``generator`` for N×3×H×W images; empty if there is none."""
+        return []
 
     def convert_released_weights(self, stored: Mapping[str, Tensor]) -> dict[str, Tensor]:
         """Convert a pretrained state dict to the network's format. Override this if renaming keys is not enough."""

@@ -4,8 +4,8 @@ import torch
 from torch import Tensor
 
 from supcore.networks.base import StereoNetwork
-from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.output_checks import is_of_library, network_name
+from supcore.networks.passes import Passes
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -13,7 +13,7 @@ _MOST_CHANGE = 0.005  # tolerated mean difference in px; the summation order on 
 
 
 def repeatable_prediction(
-    network: StereoNetwork, left: Tensor, right: Tensor, seed: int = 0, *, as_evaluated: bool = False, **options: bool
+    network: StereoNetwork, left: Tensor, right: Tensor, seed: int = 0, *, as_evaluated: bool = False
 ) -> Tensor:
     """Predict N×1×H×W disparities in pixels, in evaluation mode and with a fixed seed. The caller's RNG state is kept.
 
@@ -23,11 +23,10 @@ def repeatable_prediction(
         right: the right images, in the same shape and range.
         seed: the seed for PyTorch, NumPy and Python, and for the network's generator if it accepts one.
         as_evaluated: pass no generator, so that the network uses its own fixed seed, as in evaluation.
-        **options: passed to ``network.predict``.
     """
     generator = None if as_evaluated else torch.Generator().manual_seed(seed)
-    with evaluation_mode(network), forked_random_state(network.device, seed):
-        return network.predict(left, right, **network.random_options(generator), **options)
+    with forked_random_state(network.device, seed):
+        return Passes.of(network).predict(left, right, generator)
 
 
 def doubt_repetition(network: StereoNetwork, left: Tensor, right: Tensor) -> None:

@@ -51,11 +51,15 @@ def _filling(name: str) -> str:
 def check_finite(name: str, disparity: Tensor) -> None:
     """Raise an error if a network's prediction for clean pairs contains NaN or infinite values."""
     if not disparity.isfinite().all():
-        raise SupError(
-            f"{name}: predicts disparities that are not finite (NaN or infinite); check its weights. If they mark "
-            f"pixels with no match, {_filling(name)}. Images of {disparity.shape[-2]}x{disparity.shape[-1]} may also "
-            "be too small"
-        )
+        refuse_not_finite(name, disparity.shape)
+
+
+def refuse_not_finite(name: str, shape: torch.Size) -> None:
+    """Raise the error of :func:`check_finite` for a prediction of this shape."""
+    raise SupError(
+        f"{name}: predicts disparities that are not finite (NaN or infinite); check its weights. If they mark "
+        f"pixels with no match, {_filling(name)}. Images of {shape[-2]}x{shape[-1]} may also be too small"
+    )
 
 
 class OutputCheck:

@@ -18,6 +18,7 @@ from supcore.perturbation.compact import FORMAT, digest_of, unpacked
 from supcore.utils.files import atomic_path
 from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
+from supcore.utils.runtime.device import upload
 from supcore.utils.validation.inputs import PairCheck
 
 __all__ = ["StereoPerturbation"]
@@ -197,7 +198,7 @@ class StereoPerturbation:
         return repeated if fits_evenly else repeated[:, :height, :width]
 
     def _apply(self, image: Tensor, tile: Tensor) -> Tensor:
-        return clamp_unit(image + self.tiled(tile.to(image.device), *image.shape[-2:]))
+        return clamp_unit(image + self.tiled(upload(tile, image.device), *image.shape[-2:]))
 
     def save(self, path: str | Path, metadata: Mapping[str, Any] | None = None) -> None:
         """Write the perturbation to a file.

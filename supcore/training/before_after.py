@@ -15,7 +15,6 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import DECIDED_ERROR, MULTISTART_STEPS, SEARCHED_PAIRS, STILL_GROWING, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.search_utils import evenly_spaced
@@ -32,6 +31,7 @@ from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.guard.network import trained_part, unguarded
 from supcore.networks.output_checks import network_name
+from supcore.networks.passes import frozen
 from supcore.networks.spec.advice import advice, option_text
 from supcore.perturbation import StereoPerturbation
 from supcore.training.attacks import TILE_WIDTH, attack_target, tall_sup, window

@@ -15,12 +15,12 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_map
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
-from supcore.attack.attacked_networks import frozen
 from supcore.data.dataset import StereoDataset
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
 from supcore.metrics import d1_error
 from supcore.networks.acceleration import accelerate
+from supcore.networks.passes import frozen
 
 NETWORKS = {
     "rtstereonet": ("kitti15", {}),

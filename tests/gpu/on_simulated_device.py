@@ -7,7 +7,6 @@ import pytest
 import torch
 
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, make_sup
-from supcore.attack.batch_size import Batches
 from supcore.attack.options import SupOptions
 from supcore.attack.stripe.resumable_search import search_stripes
 from supcore.attack.sup.optimization import optimize_sup
@@ -18,6 +17,7 @@ from supcore.data import AugmentationOptions
 from supcore.evaluation.conditions import Condition, universal
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.utils.validation.plausibility import noting_doubts
@@ -144,8 +144,9 @@ def test_the_benchmark_takes_the_batches_that_fit_and_finds_what_it_does_on_the_
 
 
 def test_a_network_whose_pairs_affect_each_other_gets_one_at_a_time(network, pairs):
-    assert Batches.suiting(network, pairs).size > 1
-    assert Batches.suiting(network.train(), pairs).size == 1  # by the statistics of its batch norms
+    assert Passes(network).batches(pairs).size > 1
+    network.estimate = lambda left, right, **options: [left[:, :1] + 100 * left[:, :1].mean(dim=0)]
+    assert Passes(network).batches(pairs).size == 1
 
 
 class Wide(Toy):
@@ -157,12 +158,12 @@ class Wide(Toy):
 
 
 def test_no_tensor_of_a_batch_needs_more_than_32_bits_for_its_indices(pairs):
-    assert Batches.suiting(Wide().eval().to(DEVICE), pairs).size == 7
+    assert Passes(Wide().eval().to(DEVICE)).batches(pairs).size == 7
 
 
 def test_a_network_from_an_onnx_file_gets_one_pair_at_a_time_as_on_the_cpu(network, pairs):
     network.architecture = "toy.onnx"
-    assert Batches.suiting(network, pairs).size == 1
+    assert Passes(network).batches(pairs).size == 1
 
 
 if __name__ == "__main__":

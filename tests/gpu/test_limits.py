@@ -13,11 +13,11 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 from torch.utils.checkpoint import checkpoint
 
-from supcore.attack.batch_size import ON_GPU, Batches
 from supcore.benchmark.open_data import IMAGE_SIZE
 from supcore.networks import NETWORKS, StereoNetwork, build_network
 from supcore.networks.backward import image_gradients
 from supcore.networks.gpu_limits import SamplingInParts
+from supcore.networks.passes.batch_size import ON_GPU, Batches
 
 aten = torch.ops.aten
 

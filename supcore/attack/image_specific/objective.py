@@ -5,17 +5,18 @@ Targeted attacks maximize the negative loss.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from operator import itemgetter
 
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import gradients_of, own_loss, with_gradients
+from supcore.attack.attacked_networks import own_loss
 from supcore.attack.image_specific.cospgd import weighted
 from supcore.attack.options import PerImageOptions
 from supcore.data.augmentation import diversify
 from supcore.errors import NotFiniteError
-from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 
 
 @dataclass(frozen=True)
@@ -23,8 +24,8 @@ class Objective:
     """The losses that an attack maximizes for N stereo pairs, and their gradients. The pairs are independent.
 
     Attributes:
-        network: the network to attack. A stochastic network requires N = 1, because it samples its random numbers for
-            the whole batch.
+        passes: those of the network to attack. A stochastic network requires N = 1, because it samples its random
+            numbers for the whole batch.
         targets: N×1×H×W disparities in pixels, which the attack moves the predictions away from or toward.
         images: the indices of the pairs in their dataset, for error messages.
         generators: a random number generator for each pair.
@@ -32,7 +33,7 @@ class Objective:
         towards: whether the attack moves the predictions toward the targets, by maximizing the negative loss.
     """
 
-    network: StereoNetwork
+    passes: Passes
     targets: Tensor
     images: Sequence[int]
     generators: Sequence[torch.Generator]
@@ -59,12 +60,9 @@ class Objective:
 
     def _draw_gradients(self, views: Tensor) -> tuple[Tensor, Tensor]:
         """Compute the losses and gradients in one pass, with newly sampled random numbers."""
-        views = with_gradients(views)
-        diverse_views, diverse_targets = self._diversified(views)
-        losses = self._losses(diverse_views, diverse_targets)
         # Each loss depends only on its own pair, so one backward pass through the sum yields all gradients.
-        (gradients,) = gradients_of(losses.sum(), [views], self.network)
-        return losses.detach(), gradients
+        losses, (gradients,) = self.passes.gradients(lambda leaf: self._losses(*self._diversified(leaf)), views)
+        return losses, gradients
 
     def _diversified(self, views: Tensor) -> tuple[Tensor, Tensor]:
         """Resize and pad each pair and its target, with probability ``options.diversity_probability``."""
@@ -79,7 +77,7 @@ class Objective:
         """Compute the N losses of the views in a single forward pass."""
         left, right = views.unbind(1)
         # The first generator is sufficient, because a stochastic network receives only one pair at a time.
-        output = self.network(left, right, **self.network.random_options(self.generators[0]))
+        output = self.passes.output(left, right, self.generators[0])
         if self.options.cosine_weights:
             output = weighted(output, targets, towards=self.towards)
 
@@ -87,14 +85,15 @@ class Objective:
         losses = []
         for number, image in enumerate(self.images):
             pair = slice(number, number + 1)
-            loss = own_loss(self.network, output.with_maps(itemgetter(pair)), targets[pair])
-            if not loss.isfinite():
-                raise NotFiniteError(
-                    f"the loss of the attacked network is {float(loss.detach())} on image {image}; "
-                    "check weights and images"
-                )
+            loss = own_loss(self.passes.network, output.with_maps(itemgetter(pair)), targets[pair])
+            self.passes.require(loss.isfinite(), partial(_refuse, loss.detach(), image))
             losses.append(-loss if self.towards else loss)
         return torch.stack(losses)
+
+
+def _refuse(loss: Tensor, image: int) -> None:
+    value = float(loss)
+    raise NotFiniteError(f"the loss of the attacked network is {value} on image {image}; check weights and images")
 
 
 def resize_and_pad(views: Tensor, target: Tensor, generator: torch.Generator) -> tuple[Tensor, Tensor]:

@@ -11,7 +11,7 @@ from functools import partial
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import check_gradients, frozen
+from supcore.attack.attacked_networks import check_gradients
 from supcore.attack.image_specific.apgd import ascend
 from supcore.attack.image_specific.bounds import BOUNDS
 from supcore.attack.image_specific.objective import Objective
@@ -19,7 +19,8 @@ from supcore.attack.image_specific.per_image_stripes import PerImageStripes
 from supcore.attack.options import PGD_PATH, PGD_STEP, Goal, PerImageOptions
 from supcore.attack.sup.step_rules import divide_by_l1_norm
 from supcore.networks import StereoNetwork
-from supcore.networks.output_checks import check_finite, network_name
+from supcore.networks.passes import Passes
+from supcore.utils.runtime.device import upload
 from supcore.utils.runtime.seeding import torch_generator
 from supcore.utils.validation.inputs import PairCheck, check_maps
 
@@ -115,6 +116,7 @@ class PerImageAttack:
         self.options = options
         self.seed = seed
         self.goal = goal
+        self._passes = Passes.of(network)
         self._bound = BOUNDS[options.norm](epsilon)
         self._check_pair = PairCheck()
 
@@ -165,17 +167,18 @@ class PerImageAttack:
             return self._striped(steps, left, right, images, target)
 
         clean = torch.stack((left, right), dim=1)  # N×2×3×H×W
-        batch = 1 if self.network.takes_generator else len(left)
-        perturbed = []
-        with frozen(self.network, pixels=left[:batch, 0].numel()):
-            for first in range(0, len(left), batch):
-                part = slice(first, first + batch)
-                part_target = None if target is None else target[part]
-                perturbed.append(self._perturb(steps, clean[part], images[part], part_target))
+
+        def of_batch(places: Sequence[int]) -> list[dict[int, Tensor]]:
+            part = slice(places[0], places[-1] + 1)
+            perturbed = self._perturb(steps, clean[part], images[part], None if target is None else target[part])
+            return [{step: pairs[number] for step, pairs in perturbed.items()} for number in range(len(places))]
+
+        with self._passes as passes:
+            by_pair = passes.gradient_batches(left).map(of_batch, range(len(left)))
 
         snapshots = {}
         for step in sorted(steps):
-            pairs = torch.cat([of_part[step] for of_part in perturbed])
+            pairs = torch.stack([of_pair[step] for of_pair in by_pair])
             snapshots[step] = (pairs[:, 0], pairs[:, 1])
         return snapshots
 
@@ -202,7 +205,7 @@ class PerImageAttack:
         generators = [torch_generator(self.seed, "per-image attack", image) for image in images]
         if target is None:
             target = self._target(clean, generators)
-        objective = Objective(self.network, target, images, generators, self.options, towards=self.goal is not None)
+        objective = Objective(self._passes, target, images, generators, self.options, towards=self.goal is not None)
 
         restarts = []
         for _ in range(self.options.restarts):
@@ -222,13 +225,13 @@ class PerImageAttack:
         The noise of each pair is sampled from that pair's generator.
         """
         left, right = clean.unbind(1)
-        prediction = self.network.predict(left, right, **self.network.random_options(generators[0]))
-        check_finite(network_name(self.network), prediction)
+        prediction = self._passes.predict(left, right, generators[0])
+        self._passes.require_finite(prediction, is_clean=True)
         if self.goal is not None:
             return self.goal.disparity(prediction)
         shape = (1, *prediction.shape[1:])
         noise = torch.cat([torch.randn(shape, generator=generator) for generator in generators])
-        return prediction + noise.to(prediction.device)
+        return prediction + upload(noise, prediction.device)
 
     def _run(self, clean: Tensor, objective: Objective, progress: Progress) -> None:
         """Run all steps of one restart, and pass the perturbed pairs to ``progress`` after each step."""
@@ -261,7 +264,7 @@ class PerImageAttack:
     def _random_start(self, clean: Tensor, generators: Sequence[torch.Generator]) -> Tensor:
         """Add uniform noise within ±epsilon to the pairs, using a separate generator for each pair."""
         uniform = torch.stack([torch.rand(clean.shape[1:], generator=generator) for generator in generators])
-        noise = self.epsilon * (2 * uniform.to(clean.device) - 1)
+        noise = self.epsilon * (2 * upload(uniform, clean.device) - 1)
         return self._bound.project(clean + noise, clean)
 
 

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
-from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
-from supcore.utils.runtime.seeding import torch_generator
+from supcore.networks.passes import Passes
+from supcore.utils.runtime.device import upload
+from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.inputs import PairCheck, check_maps
 
 Progress = Callable[[int, Tensor, Tensor], object]
@@ -58,6 +58,7 @@ class PerImageStripes:
         self.patterns = patterns
         self.tile = tile
         self.seed = seed
+        self._passes = Passes.of(network)
         self._check_pair = PairCheck()
 
     @torch.no_grad()
@@ -86,14 +87,17 @@ class PerImageStripes:
         if target is not None:
             check_maps(image=left[:, :1], target=target)
 
-        with frozen(self.network):
-            reference = self._predict(left, right) if target is None else target
+        seed = derived_seed(self.seed, "stripes on single pairs")  # the same random numbers for every pattern
+        with self._passes as passes:
+            reference = target
+            if reference is None:
+                reference = passes.predict(left, right, torch.Generator().manual_seed(seed))
             highest_errors = torch.full((len(left),), -1.0, dtype=torch.float64, device=left.device)
             strongest_left = left
             strongest_right = right
             for number in range(self.patterns):
                 striped_left, striped_right = self._striped(number, left, right)
-                errors = d1_error(self._predict(striped_left, striped_right), reference)
+                errors = passes.errors(striped_left, striped_right, reference, seed=seed)[:, 0]
 
                 is_stronger = (errors > highest_errors).view(-1, 1, 1, 1)
                 strongest_left = torch.where(is_stronger, striped_left, strongest_left)
@@ -102,15 +106,10 @@ class PerImageStripes:
                 progress(number + 1, strongest_left, strongest_right)
         return strongest_left, strongest_right
 
-    def _predict(self, left: Tensor, right: Tensor) -> Tensor:
-        """Predict N×1×H×W disparities in pixels, using the same random numbers in every call."""
-        generator = torch_generator(self.seed, "stripes on single pairs")
-        return self.network.predict(left, right, **self.network.random_options(generator))
-
     def _striped(self, number: int, left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
         """Add the stripe pattern at index ``number`` of the fixed list to the pairs."""
         pattern = [fixed_stripes(number, self.tile)]
-        tiles = draw_stripes(pattern, self.tile, self.epsilon).to(left)
+        tiles = upload(draw_stripes(pattern, self.tile, self.epsilon), left.device).to(left.dtype)
 
         # Repeat both tiles to cover the images, and crop the excess.
         height, width = left.shape[-2:]

@@ -10,10 +10,9 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS, Goal
-from supcore.attack.search_utils import evenly_spaced, seeded_prediction
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.scene_search import SEARCHES, WIDE_SEARCHES, ResumableScenes, strongest_stripes
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
@@ -26,6 +25,7 @@ from supcore.evaluation.predictions import judge_matcher
 from supcore.metrics import d1_error, target_success
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import doubt_repetition
+from supcore.networks.passes import Passes, frozen
 from supcore.networks.spec.bare_modules import check_network
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
@@ -256,11 +256,8 @@ class PlainStripeSearch:
         striped = StereoPerturbation.from_tiles(left_tile, right_tile, sup.image_size, sup.epsilon)(left, right)
         errors = []
         for network, clean in zip(self.networks, cleans, strict=True):
-            disparity = predict(network, self.seed, *striped)
-            if self.goal is None:
-                errors.append(float(d1_error(disparity, clean)))
-            else:
-                errors.append(float(target_success(disparity, self.goal.disparity(clean))))
+            reference, metric = (clean, d1_error) if self.goal is None else (self.goal.disparity(clean), target_success)
+            errors.append(float(Passes.of(network).errors(*striped, reference, [metric], seed=_seed_of(self.seed))))
         return fmean(errors)
 
 
@@ -269,7 +266,11 @@ def predict(network: StereoNetwork, seed: int, left: Tensor, right: Tensor) -> T
 
     A stochastic network receives the same random numbers for every pattern, so that only the stripes differ.
     """
-    return seeded_prediction(network, derived_seed(seed, "predictions under stripes"), left, right)
+    return Passes.of(network).predict(left, right, torch.Generator().manual_seed(_seed_of(seed)))
+
+
+def _seed_of(seed: int) -> int:
+    return derived_seed(seed, "predictions under stripes")
 
 
 def stripes_header(search: StripeSearch) -> dict[str, Any]:

@@ -12,8 +12,8 @@ from torch import Tensor
 from supcore.attack.stripe.stripe_patterns import Attempt, next_pattern, strongest
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.errors import SupError
-from supcore.metrics import d1_error
 from supcore.networks.output_checks import check_any_positive, check_finite
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.validation.inputs import PairCheck
 
@@ -135,7 +135,7 @@ class StripeSearch:
         sup = self.perturbation
         striped = StereoPerturbation.from_tiles(tiles[0], tiles[1], sup.image_size, sup.epsilon)
         disparity = disparity_of(trial.predict, *striped(trial.left, trial.right))
-        return float(d1_error(disparity, trial.clean))
+        return float(Passes.measure(disparity, trial.clean))
 
 
 @torch.no_grad()

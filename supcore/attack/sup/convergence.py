@@ -20,12 +20,12 @@ from typing import Any, NamedTuple, cast
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, Convergence
 from supcore.attack.sup.error_ascent import EITHER, FARTHER, LONGEST_STEP, NEARER, ErrorAscent
 from supcore.attack.sup.reference_pairs import Pairs, ReferencePairs, usable_pairs
 from supcore.networks import StereoNetwork
 from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.seeding import derived_seed
 
@@ -79,7 +79,7 @@ class Step(NamedTuple):
     Attributes:
         number: the number of the step over all starts, from 1.
         start: the key in ``STARTS`` of the start that took the step.
-        loss: the mean smooth D1 of the round so far, in [0, 1].
+        loss: the mean smooth D1 of the round up to its latest checkpoint, in [0, 1].
         validated: the tiles that were validated after this step, or None within a round.
         is_checkpoint: whether the caller should now save the ``state``.
     """
@@ -122,6 +122,7 @@ class Continuation:
         most_steps: int = MOST_FURTHER_STEPS,
     ) -> None:
         self._networks = networks
+        self._passes = [Passes.of(network) for network in networks]  # keeps their CUDA graphs between the rounds
         self._is_guarded = any(isinstance(network, GuardedNetwork) for network in networks)
         self._given = given
         training, validation = usable_pairs(training, validation)
@@ -216,17 +217,29 @@ class Continuation:
         progress["velocity"] = progress["velocity"].to(sup.left.device)
         state["round"] = progress
         first_step_length = LONGEST_STEP * math.sqrt(min(1, _LONG_ROUND / length))
+        passes = [Passes.of(network) for network in ascent.networks]
+        losses = []
+        mean_loss = progress["loss"] / max(1, progress["steps"])
         while progress["steps"] < length:
             # All starts see the same crops, so that their comparison is less noisy.
             seed = derived_seed(self._seed, "continuation", length, progress["steps"])
             step_length = first_step_length * (1 - progress["steps"] / length)
-            progress["loss"] += ascent.step(sup, progress["velocity"], STARTS[start], step_length, seed)
+            losses.append(ascent.step(sup, progress["velocity"], STARTS[start], step_length, seed))
             progress["steps"] += 1
             state["steps"] += 1
             state["tiles"][start] = torch.stack((sup.left, sup.right))
-            validated = self._end_round(start) if progress["steps"] == length else None
+
+            # Values are read only at checkpoints, so that the other steps do not wait for a GPU.
             is_checkpoint = progress["steps"] % CHECKPOINT_EVERY == 0
-            report(Step(state["steps"], start, progress["loss"] / progress["steps"], validated, is_checkpoint))
+            if is_checkpoint or progress["steps"] == length:
+                for each in passes:
+                    each.check()
+                for loss in torch.stack(losses).tolist():
+                    progress["loss"] += loss
+                losses = []
+                mean_loss = progress["loss"] / progress["steps"]
+            validated = self._end_round(start) if progress["steps"] == length else None
+            report(Step(state["steps"], start, mean_loss, validated, is_checkpoint))
 
     def _end_round(self, start: str) -> StereoPerturbation:
         """Validate the tiles of a start, rounded to ±epsilon, which strengthens them and allows one-bit storage."""
@@ -242,8 +255,7 @@ class Continuation:
         return self._sup(tiles)
 
     def _error(self, sup: StereoPerturbation) -> float:
-        with frozen(*self._networks):
-            return self._validation.error(sup)
+        return self._validation.error(sup)
 
     def _sup(self, tiles: Tensor) -> StereoPerturbation:
         left, right = tiles.to(self._networks[0].device)

@@ -8,12 +8,12 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen, gradients_of, with_gradients
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.sup.reference_pairs import ReferencePairs
 from supcore.attack.sup.step_rules import mean_over_tiles
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.device import forked_random_state
 
@@ -65,7 +65,7 @@ class ErrorAscent:
     batch: int
     crop_size: tuple[int, int]
 
-    def step(self, sup: StereoPerturbation, velocity: Tensor, side: int, length: float, seed: int) -> float:
+    def step(self, sup: StereoPerturbation, velocity: Tensor, side: int, length: float, seed: int) -> Tensor:
         """Update the tiles and their velocity in place, and return the smooth D1 before the update, in [0, 1].
 
         Args:
@@ -80,23 +80,19 @@ class ErrorAscent:
 
         losses = []
         velocity *= MOMENTUM
-        with frozen(*self.networks, pixels=left[:, 0].numel()), forked_random_state(left.device, seed):
+        with forked_random_state(left.device, seed):
             for network, reference in zip(self.networks, references.split(1, dim=1), strict=True):
-                views = [with_gradients(view) for view in sup(left, right)]
-                output = network(*views, **network.random_options(generator))
-                # The left border has no match in the right view, so no perturbation can be learned there.
-                counts = valid_pixels(reference) & (reference <= torch.arange(left.shape[3], device=left.device))
-                known = torch.where(counts, reference, 0)
-                errors = output.smooth_error(partial(smooth_errors, reference=known, side=side))
-                loss = (errors * counts).sum() / counts.sum().clamp(min=1)
-                gradients = [gradient.sum(dim=0) for gradient in gradients_of(loss, views, network)]
+                passes = Passes.of(network)
+                loss_of = partial(_smooth_d1, passes, reference, side, generator)
+                loss, of_views = passes.gradients(loss_of, *sup(left, right), exact=False)
+                gradients = [gradient.sum(dim=0) for gradient in of_views]
                 # A network that returns NaN has no gradient on this crop, and its pixels are already wrong.
                 velocity += direction_of(mean_over_tiles(gradients, sup.size).nan_to_num(0, 0, 0))
-                losses.append(loss.detach().nan_to_num(1))
+                losses.append(loss.nan_to_num(1))
 
         sup.left, sup.right = torch.stack((sup.left, sup.right)) + length * sup.epsilon * change_along(velocity)
         sup.project()
-        return float(torch.stack(losses).mean())
+        return torch.stack(losses).mean()
 
     def _crops(self, tile_size: tuple[int, int], generator: torch.Generator) -> list[Tensor]:
         """Draw a batch: both views, N×3×h×w in [0, 1], and the references of the K networks, N×K×h×w in pixels."""
@@ -107,6 +103,18 @@ class ErrorAscent:
             return parts
         crop = RandomCrops(parts[0].shape, crop_size, tile_size, generator)
         return [crop(maps) for maps in parts]
+
+
+def _smooth_d1(
+    passes: Passes, reference: Tensor, side: int, generator: torch.Generator, left: Tensor, right: Tensor
+) -> Tensor:
+    """Return the mean of :func:`smooth_errors` for N×3×h×w perturbed views and their N×1×h×w reference."""
+    output = passes.output(left, right, generator, finest_only=True)
+    # The left border has no match in the right view, so no perturbation can be learned there.
+    counts = valid_pixels(reference) & (reference <= torch.arange(left.shape[3], device=left.device))
+    known = torch.where(counts, reference, 0)
+    errors = output.smooth_error(partial(smooth_errors, reference=known, side=side))
+    return (errors * counts).sum() / counts.sum().clamp(min=1)
 
 
 def direction_of(gradient: Tensor) -> Tensor:

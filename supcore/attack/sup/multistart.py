@@ -21,7 +21,6 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import multistart_rounds
 from supcore.attack.sup.frequencies import BandLimitedAttack, has_frequencies, shift_vertical_frequencies
@@ -239,8 +238,7 @@ class Multistart:
             clean = None  # the prediction for a crop differs from the crop of a prediction
         clean = clean or self._clean.get(batch)
         if clean is None:
-            with frozen(*run.networks):
-                clean = [attack._predict(network, left, right) for network in run.networks]
+            clean = attack._predict(left, right)
             if (len(self._clean) + 1) * sum(prediction.nbytes for prediction in clean) <= _CACHED_BYTES:
                 self._clean[batch] = clean
         return left, right, clean

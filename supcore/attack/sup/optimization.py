@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from supcore.attack.attacked_networks import as_networks, describe, frozen
+from supcore.attack.attacked_networks import as_networks
 from supcore.attack.options import DECIDED_ERROR, STILL_GROWING, SupOptions
 from supcore.attack.search_utils import compare_with_search, evenly_spaced
 from supcore.attack.sup.convergence import STARTS, Continuation, Continued, Step
@@ -20,6 +20,8 @@ from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.data.dataset import StereoDataset
 from supcore.errors import NoGradientError
 from supcore.networks import StereoNetwork
+from supcore.networks.output_checks import network_name
+from supcore.networks.passes import frozen
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -141,7 +143,7 @@ def optimize_sup(
             if attacked._foreign.search_options and len(validation):
                 compare_with_search(attacked, *perturbation(*validation[0].views(run.device)))
     if header.get("convergence") == "growing":
-        report_failed_checks(FailedCheck(f"{' and '.join(map(describe, run.networks))}: {STILL_GROWING}"))
+        report_failed_checks(FailedCheck(f"{' and '.join(map(network_name, run.networks))}: {STILL_GROWING}"))
     return SupResult(history, _snapshots(run), header)
 
 
@@ -212,7 +214,7 @@ def _check_any_gradient(run: Run) -> None:
     """Raise an error if the tiles are still zero after all steps."""
     if tiles_of(run.perturbation).any():
         return
-    problem = f"{' and '.join(map(describe, run.networks))}: the gradient is zero everywhere"
+    problem = f"{' and '.join(map(network_name, run.networks))}: the gradient is zero everywhere"
     raise NoGradientError(
         f"{problem}, so the SUP remains zero; attack a differentiable substitute, or use a stripe search, "
         "which needs no gradient"

@@ -51,20 +51,20 @@ class OptimizationState:
         self.multistart: dict[str, Any] = {}
         self.continuation: dict[str, Any] = {}
         # Both lists contain one value for each step since the last row of the history.
-        self._losses: list[float] = []
-        self._clipped_fractions: list[float] = []
+        self._losses: list[Tensor] = []
+        self._clipped_fractions: list[Tensor] = []
 
-    def add_step(self, step: int, loss: float) -> None:
+    def add_step(self, step: int, loss: Tensor) -> None:
         """Record the loss of a step, and keep the tiles if a snapshot is requested at this step."""
         self._losses.append(loss)
-        self._clipped_fractions.append(self.attack.clipped_fraction)
+        self._clipped_fractions.append(self.attack._clipped_fraction)
         self._take_snapshot(step)
 
     def add_row(self, step: int, validation: Row) -> None:
         """Add a history row with the validation results and the means since the last row, and track the best tiles."""
         tiles = self._tiles()
-        loss = sum(self._losses) / len(self._losses)
-        clipped_fraction = sum(self._clipped_fractions) / len(self._clipped_fractions)
+        loss = sum(torch.stack(self._losses).tolist()) / len(self._losses)
+        clipped_fraction = sum(torch.stack(self._clipped_fractions).tolist()) / len(self._clipped_fractions)
         self.history.append(history_row(step, loss, clipped_fraction, tiles) | validation)
         self._losses = []
         self._clipped_fractions = []

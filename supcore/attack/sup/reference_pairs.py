@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import cast
 
 import torch
@@ -12,10 +12,13 @@ from torch.utils.data import Dataset, Subset
 
 from supcore.attack.search_utils import evenly_spaced
 from supcore.data.dataset import StereoDataset, StereoPair
-from supcore.metrics import d1_error, valid_pixels
+from supcore.data.device_pairs import room_for_pairs
+from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
+from supcore.networks.passes import Passes, frozen
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.runtime.device import forked_random_state
 
 Pairs = StereoDataset | Sequence[StereoPair] | Subset[StereoPair]
 
@@ -24,7 +27,6 @@ _FEWEST_TO_HOLD_OUT = 8
 _MOST_VALIDATION_PAIRS = 8
 _TRUTH_SHARE = 1 / 3  # the probability of drawing only among the pairs with ground truth, if there are any
 _LEAST_CROP_WIDTH = 320  # px
-_CACHED_BYTES = 2**30
 
 
 class ReferencePairs:
@@ -32,12 +34,13 @@ class ReferencePairs:
 
     Args:
         networks: the attacked networks. Without ground truth, each has its own reference.
-        pairs: the pairs, which are read on demand.
+        pairs: the pairs, which are read on demand, and stay on the networks' device while they fit.
         size: (H, W) to which the pairs are cropped or padded, at their right and bottom edges.
     """
 
     def __init__(self, networks: Sequence[StereoNetwork], pairs: Pairs, size: tuple[int, int]) -> None:
         self._networks = networks
+        self._device = networks[0].device
         self._pairs = pairs
         self._size = size
         self._cached: dict[int, tuple[StereoPair, Tensor]] = {}
@@ -48,10 +51,9 @@ class ReferencePairs:
 
     def __getitem__(self, index: int) -> tuple[Tensor, Tensor, Tensor]:
         """Return both views, 1×3×H×W in [0, 1], and the references of the K networks, 1×K×H×W in pixels."""
-        device = self._networks[0].device
         pair, references = self._cached.get(index) or self._read(index)
-        left, right = pair.views(device)
-        return left, right, references.to(device)
+        left, right = pair.views(self._device)
+        return left, right, references
 
     def draw(self, generator: torch.Generator) -> tuple[Tensor, Tensor, Tensor]:
         """Return a random item. Pairs with ground truth are favored, because they reveal the network's own errors."""
@@ -63,31 +65,45 @@ class ReferencePairs:
     def _with_truth(self) -> list[int]:
         return _with_truth(self._pairs, range(len(self)))
 
-    def _read(self, index: int) -> tuple[StereoPair, Tensor]:
+    @cached_property
+    def _examples(self) -> list[StereoPair]:
+        return [self._padded(0), self._padded(len(self) - 1)]
+
+    def _padded(self, index: int) -> StereoPair:
         pair = self._pairs[index]
         height, width = pair.left.shape[1:]
         padding = (0, self._size[1] - width, 0, self._size[0] - height)  # a negative amount crops
-        pair = StereoPair(*(F.pad(part, padding) for part in vars(pair).values()))
+        return StereoPair(*(F.pad(part, padding) for part in vars(pair).values()))
+
+    def _read(self, index: int) -> tuple[StereoPair, Tensor]:
+        pair = self._padded(index)
+        has_truth = valid_pixels(pair.disparity).any()
+        pair = pair.to(self._device)
         maps = [pair.disparity[None]] * len(self._networks)
-        if not valid_pixels(pair.disparity).any():
-            views = pair.views(self._networks[0].device)
-            maps = [repeatable_prediction(network, *views).nan_to_num(0, 0, 0).cpu() for network in self._networks]
+        if not has_truth:
+            views = pair.views(self._device)
+            maps = [repeatable_prediction(network, *views).nan_to_num(0, 0, 0) for network in self._networks]
         references = torch.cat(maps, dim=1)
-        if self._cached_bytes < _CACHED_BYTES:
+        if self._cached_bytes < room_for_pairs(self._device):
             self._cached[index] = pair, references
-            self._cached_bytes += references.nbytes + sum(part.nbytes for part in vars(pair).values())
+            self._cached_bytes += references.nbytes + pair.nbytes
         return pair, references
 
     def error(self, sup: StereoPerturbation) -> float:
         """Return D1 under a perturbation in percent, averaged over the pairs and the networks."""
-        errors = []
-        for index in range(len(self)):
-            left, right, references = self[index]
-            left, right = sup(left, right)
-            for network, reference in zip(self._networks, references.split(1, dim=1), strict=True):
-                disparity = repeatable_prediction(network, left, right, 0, **network._foreign.search_options)
-                errors.append(float(d1_error(disparity, reference)))
+        with frozen(*self._networks) as of_networks:
+            columns = []
+            for number, passes in enumerate(of_networks):
+                batches = passes.evaluation_batches(self._examples)
+                columns.append(torch.cat(batches.map(partial(self._errors, passes, number, sup), range(len(self)))))
+        errors = torch.stack(columns, dim=1).flatten().tolist()
         return sum(errors) / len(errors)
+
+    def _errors(self, passes: Passes, number: int, sup: StereoPerturbation, indices: Sequence[int]) -> list[Tensor]:
+        """Return the D1 of each of these pairs for the network with this number."""
+        left, right, references = map(torch.cat, zip(*(self[index] for index in indices), strict=True))
+        with forked_random_state(self._device, 0):
+            return list(passes.errors(*sup(left, right), references[:, number, None], seed=0, exact=False))
 
     def default_crop_size(self) -> tuple[int, int]:
         """Return (h, w) of crops with all rows, which are wide enough to contain the matches of most of their pixels.

@@ -15,11 +15,13 @@ from supcore.attack.sup.optimization_state import OptimizationState, Row
 from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
-from supcore.data.dataset import StereoDataset, load_batches
+from supcore.data.dataset import StereoDataset
+from supcore.data.device_pairs import DevicePairs
 from supcore.errors import NotFiniteError, SupError
 from supcore.networks import StereoNetwork
-from supcore.networks.eval_mode import evaluation_mode
+from supcore.networks.passes import Passes, frozen
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.runtime.device import upload
 from supcore.utils.runtime.resume import network_identity
 from supcore.utils.runtime.seeding import numpy_generator, torch_generator
 from supcore.utils.runtime.stage_versions import versions_of
@@ -79,6 +81,8 @@ class Run:
         self._checkpoint = checkpoint
         self._clean = clean
         self._progress = progress
+        self._passes = [Passes.of(network) for network in networks]
+        self._pairs = DevicePairs(training, self.device, options.workers)
         self._validator = _checked_validator(networks, validation, options)
 
         job = {
@@ -95,6 +99,8 @@ class Run:
             self.state.score_column = "d1_clean"
         self.step = self.state.resume(checkpoint)
         perturbation.to(self.device)  # the tiles of a checkpoint are on the CPU
+        for passes in self._passes:
+            passes.expect(self.step_count - self.step)
 
     def new_attack(self, perturbation: StereoPerturbation, steps: int) -> UniversalAttack:
         """Create the attack for one initialization with this number of steps. ``multistart`` uses ``spectral``."""
@@ -109,7 +115,7 @@ class Run:
     def views(self, numbers: Sequence[int]) -> Iterator[tuple[int, Tensor, Tensor]]:
         """Load batches by their numbers, and yield each number with the left and right images, N×3×H×W in [0, 1]."""
         batches = [self.batches[number - 1] for number in numbers]
-        loaded = load_batches(self.training, batches, workers=self.options.workers)
+        loaded = self._pairs.batches(batches)
         for number, pairs in zip(numbers, loaded, strict=True):
             yield number, *pairs.views(self.device)
 
@@ -118,19 +124,21 @@ class Run:
         if self._clean is None:
             return None
         indices = self.batches[number - 1]
-        return [torch.from_numpy(predictions[indices]).to(self.device) for predictions in self._clean]
+        return [upload(torch.from_numpy(predictions[indices]), self.device) for predictions in self._clean]
 
-    def end_step(self, loss: float, *, validates: bool, labels: Row | None = None) -> None:
+    def end_step(self, loss: Tensor, *, validates: bool, labels: Row | None = None) -> None:
         """Record a step that has updated ``perturbation``, and report the progress.
 
         Args:
-            loss: the loss of the step.
+            loss: the scalar loss of the step.
             validates: whether to validate the tiles, add a row to the history, and save a checkpoint.
             labels: additional columns for that row.
         """
         self.step += 1
         self.state.add_step(self.step, loss)
         if validates:
+            for passes in self._passes:
+                passes.check()
             self.state.add_row(self.step, self.validate(self.perturbation) | (labels or {}))
             self.save()
         if self._progress:
@@ -138,8 +146,7 @@ class Run:
 
     def validate(self, perturbation: StereoPerturbation) -> Row:
         """Measure a perturbation on the validation pairs, see :class:`~supcore.attack.sup.validation.SupValidator`."""
-        with evaluation_mode(*self.networks):
-            return self._validator(perturbation)
+        return self._validator(perturbation)
 
     def save(self) -> None:
         """Save a checkpoint."""
@@ -154,7 +161,7 @@ def _checked_validator(
     if options.selects_on_validation and not len(validation):
         raise SupError(f"{options.step_rule} needs validation pairs to select the result; {remedy}")
 
-    with evaluation_mode(*networks):
+    with frozen(*networks):
         validator = SupValidator(networks, validation, options.target, options.batch)
     needs_ground_truth = options.selection == "best" and options.target is None and not options.selects_on_validation
     if needs_ground_truth and not validator.has_ground_truth:
@@ -183,21 +190,27 @@ def ordered_batches(count: int, options: SupOptions) -> list[list[int]]:
 
 def take_step(
     attack: UniversalAttack, seed: int, step: int, left: Tensor, right: Tensor, clean: Sequence[Tensor] | None
-) -> float:
-    """Take one step, whose random numbers depend only on ``seed`` and ``step``, and return its loss.
+) -> Tensor:
+    """Take one step, whose random numbers depend only on ``seed`` and ``step``, and return its scalar loss.
 
     The last three arguments are those of :meth:`~supcore.attack.UniversalAttack.step`.
 
     Raises:
-        SupError: the loss is not finite. The tiles are restored to their values before the step.
+        SupError: the loss is not finite. On a CPU, the tiles are restored to their values before the step. On a GPU,
+            the error is raised when the round ends, see :meth:`~supcore.networks.passes.Passes.require`.
     """
     sup = attack.perturbation
     tiles = (sup.left, sup.right)
     attack.generator = torch_generator(seed, "target noise", step)
-    loss = float(attack.step(left, right, clean=clean))
-    if not math.isfinite(loss):
-        sup.left, sup.right = tiles
-        raise NotFiniteError(f"the loss of the attacked network is {loss} at step {step}; check weights and images")
+    loss = attack.step(left, right, clean=clean)
+
+    def refuse() -> None:
+        if loss.device.type == "cpu":
+            sup.left, sup.right = tiles
+        value = float(loss)
+        raise NotFiniteError(f"the loss of the attacked network is {value} at step {step}; check weights and images")
+
+    attack._passes[-1].require(loss.isfinite(), refuse)
     return loss
 
 

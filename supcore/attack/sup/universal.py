@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, own_loss, with_gradients
+from supcore.attack.attacked_networks import as_networks, own_loss
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import OPTIMIZERS, Goal, StepRule, step_settings
 from supcore.attack.sup.step_rules import STEP_RULES, Rule, divide_by_l1_norm
@@ -14,8 +14,9 @@ from supcore.errors import SupError
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
-from supcore.networks.output_checks import check_finite, network_name
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.runtime.device import upload
 from supcore.utils.validation.inputs import PairCheck, check_maps
 
 _UNIT = 3.0  # `nearness` measures disparity changes in units of D1's error threshold, 3 px
@@ -69,8 +70,6 @@ class UniversalAttack:
     Attributes:
         velocity: 2×3×h×w, accumulated directions of the left and the right tile; zero before the first step, unless
             ``spectral`` starts from given tiles.
-        clipped_fraction: the fraction of gradient elements beyond ±alpha in the last step, over all networks. Only
-            ``clip`` clips these elements; for other optimizers, the value is a diagnostic. It is 0 without ``alpha``.
 
     Examples:
         >>> from supcore.networks import build_network
@@ -117,10 +116,19 @@ class UniversalAttack:
         self.goal = goal
         self.crop_size = usable_crop_size(crop_size, self.networks)
         self.velocity = torch.zeros(2, 3, *perturbation.size, device=perturbation.left.device)
-        self.clipped_fraction = 0.0
+        self._passes = [Passes.of(each) for each in self.networks]
+        self._clipped_fraction = torch.zeros(())
         self._check_pair = PairCheck()
         if step_rule == "spectral":
             self._start_from_given_tiles()
+
+    @property
+    def clipped_fraction(self) -> float:
+        """The fraction of gradient elements beyond ±alpha in the last step, over all networks; 0 without ``alpha``.
+
+        Only ``clip`` clips these elements. For other optimizers, the value is a diagnostic.
+        """
+        return float(self._clipped_fraction)
 
     def _start_from_given_tiles(self) -> None:
         """Round the initial tiles to ±epsilon, and initialize the velocity in their direction. Zeros stay zero."""
@@ -145,6 +153,10 @@ class UniversalAttack:
 
         Returns:
             The scalar loss before the update, averaged over the networks.
+
+        Raises:
+            SupError: a gradient or a clean prediction is not finite. A step does not wait for a GPU, so after the
+                first step, a later step may raise this error instead. Until then, such gradients count as zero.
         """
         self._check_inputs(left, right, target, clean)
         sup = self.perturbation
@@ -161,15 +173,12 @@ class UniversalAttack:
         # Compute each network's loss, and its gradients with respect to both images.
         losses = []
         gradients = []
-        with frozen(*self.networks):
-            targets = self.clean_targets(left, right, clean) if target is None else [target] * len(self.networks)
-        # Pass `pixels` only for the gradient pass, because the memory-saving mode slows down every PyTorch call.
-        with frozen(*self.networks, pixels=left[:, 0].numel()):
-            for network, network_target in zip(self.networks, targets, strict=True):
-                loss, left_and_right = self._loss_and_gradients(network, left, right, network_target)
-                losses.append(loss)
-                gradients.append(left_and_right)
-        self.clipped_fraction = _share_beyond(self.alpha, gradients)
+        targets = self.clean_targets(left, right, clean) if target is None else [target] * len(self.networks)
+        for passes, network_target in zip(self._passes, targets, strict=True):
+            loss, left_and_right = self._loss_and_gradients(passes, left, right, network_target)
+            losses.append(loss)
+            gradients.append(left_and_right)
+        self._clipped_fraction = _share_beyond(self.alpha, gradients)
 
         # Average the networks' directions. A targeted attack descends the loss instead of ascending it.
         directions = [rule.direction(left_and_right) for left_and_right in gradients]
@@ -178,8 +187,8 @@ class UniversalAttack:
             direction = -direction
 
         # Accumulate the direction in the velocity, update the tiles, and clip them to ±epsilon.
-        self.velocity = self.momentum * self.velocity.to(left.device) + direction
-        tiles = torch.stack((sup.left, sup.right)).to(left.device)
+        self.velocity = self.momentum * upload(self.velocity, left.device) + direction
+        tiles = upload(torch.stack((sup.left, sup.right)), left.device)
         tiles = rule.next_tiles(tiles, self.velocity)
         sup.left, sup.right = tiles.to(sup.left.device)
         sup.project()
@@ -206,6 +215,11 @@ class UniversalAttack:
         """Whether the attack maximizes :func:`nearness` instead of the networks' training losses."""
         return self.step_rule == "spectral" and self.goal is None
 
+    @property
+    def _is_exact(self) -> bool:
+        """Whether the passes keep the networks' precision, as the optimizers with a step size do."""
+        return self.step_rule != "spectral"
+
     def clean_targets(self, left: Tensor, right: Tensor, clean: Sequence[Tensor] | None = None) -> list[Tensor]:
         """Compute each network's target, N×1×H×W, from its clean prediction.
 
@@ -219,35 +233,38 @@ class UniversalAttack:
             clean: N×1×H×W clean prediction of each network, if known.
         """
         if clean is None:
-            clean = [self._predict(network, left, right) for network in self.networks]
+            clean = self._predict(left, right)
         if self.goal is not None:
             return [self.goal.disparity(prediction) for prediction in clean]
         if self._ascends_nearness:
             return list(clean)
         # Use the same noise for all networks, so that differences between gradients are due to the networks alone.
-        noise = torch.randn(clean[0].shape, generator=self.generator).to(clean[0].device)
+        noise = upload(torch.randn(clean[0].shape, generator=self.generator), clean[0].device)
         return [prediction + noise for prediction in clean]
 
-    def _predict(self, network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
-        clean = network.predict(left, right, **network.random_options(self.generator))
-        check_finite(network_name(network), clean)
-        return clean
+    def _predict(self, left: Tensor, right: Tensor) -> list[Tensor]:
+        """Return each network's clean prediction."""
+        predictions = []
+        for passes in self._passes:
+            predictions.append(passes.predict(left, right, self.generator, exact=self._is_exact))
+            passes.require_finite(predictions[-1], is_clean=True)
+        return predictions
 
     def _loss_and_gradients(
-        self, network: StereoNetwork, left: Tensor, right: Tensor, target: Tensor
+        self, passes: Passes, left: Tensor, right: Tensor, target: Tensor
     ) -> tuple[Tensor, list[Tensor]]:
         """Compute the loss under the perturbation, and its gradients, summed over the batch.
 
         Returns:
             A scalar, and the gradients with respect to the left and the right images, 3×H×W each.
         """
-        left = with_gradients(left)
-        right = with_gradients(right)
-        random_options = network.random_options(self.generator)
-        output = network(*self.perturbation(left, right), **random_options)
-        loss = self._loss(network, output, target)
-        gradients = gradients_of(loss, (left, right), network)
-        return loss.detach(), [gradient.sum(dim=0) for gradient in gradients]
+
+        def loss_of(left: Tensor, right: Tensor) -> Tensor:
+            output = passes.output(*self.perturbation(left, right), self.generator, finest_only=self._ascends_nearness)
+            return self._loss(passes.network, output, target)
+
+        loss, gradients = passes.gradients(loss_of, left, right, exact=self._is_exact)
+        return loss, [gradient.sum(dim=0) for gradient in gradients]
 
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         if self._ascends_nearness:
@@ -255,15 +272,15 @@ class UniversalAttack:
         return own_loss(network, output, target)
 
 
-def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> float:
+def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> Tensor:
     """Return the fraction of gradient elements beyond ±alpha, averaged over both views and all networks."""
-    if alpha == math.inf:  # avoids a GPU synchronization
-        return 0.0
+    if alpha == math.inf:
+        return torch.zeros(())
     shares = []
     for left_and_right in gradients:
         for gradient in left_and_right:
             shares.append(gradient.abs().gt_(alpha).float().mean())
-    return float(torch.stack(shares).mean())
+    return torch.stack(shares).mean()
 
 
 def nearness(output: StereoOutput, clean: Tensor) -> Tensor:

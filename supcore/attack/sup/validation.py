@@ -33,7 +33,7 @@ class SupValidator:
         networks: networks in evaluation mode. The errors are averaged over them.
         pairs: the held-out pairs. Pairs without ground truth are only compared with the clean predictions.
         goal: the goal of a targeted SUP.
-        batch: pairs per forward pass.
+        batch: pairs per forward pass on a CPU.
 
     Attributes:
         has_ground_truth: whether any pixel of the pairs has ground truth.
@@ -49,7 +49,8 @@ class SupValidator:
         self.goal = goal
         self.targets = []
         if len(pairs):
-            self.targets = [with_clean(Target(network, pairs, batch=batch)) for network in networks]
+            size = batch if networks[0].device.type == "cpu" else None
+            self.targets = [with_clean(Target(network, pairs, batch=size)) for network in networks]
         self.has_ground_truth = any(valid_pixels(pairs[index].disparity).any() for index in range(len(pairs)))
         if goal is not None:
             for target in self.targets:

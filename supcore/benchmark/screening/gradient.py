@@ -8,7 +8,6 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.screening import MOST_BANDS, Mix, Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import repeating
 from supcore.attack.sup.run import take_step
@@ -17,6 +16,7 @@ from supcore.attack.sup.universal import UniversalAttack
 from supcore.benchmark.screening.matching_costs import has_matching_costs, mislead_costs
 from supcore.errors import NotFiniteError
 from supcore.networks import StereoNetwork, StereoOutput
+from supcore.networks.passes import frozen
 from supcore.perturbation.compact import Wave
 
 # The budgets at an effort of 1. Each step uses one collage, a pair composed of horizontal bands of several pairs.
@@ -152,7 +152,8 @@ def _optimized(
     while len(mixes) < steps:
         mixes += context.collages(generator, bands)
     seed = int(generator.integers(2**62))
-    with suppress(NotFiniteError):  # stop at a NaN loss: it has no gradient, and NaN pixels count as wrong anyway
+    # Stop at a NaN loss: it has no gradient, and NaN pixels count as wrong anyway.
+    with suppress(NotFiniteError), frozen(context.network):
         for step, mix in enumerate(mixes[:steps], start=1):
             left, right, reference = context.scene(mix)
             take_step(attack, seed, step, left, right, [reference])

@@ -20,8 +20,10 @@ from scipy.ndimage import gaussian_filter
 from torch import Tensor
 
 from supcore.attack.screening import SearchContext, SearchPair, scale_by_effort
+from supcore.errors import NotFiniteError
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 from supcore.networks.spec.architecture import Architecture
 from supcore.perturbation import clamp_unit
 
@@ -113,9 +115,16 @@ def _random_crop(scene: SearchPair, size: tuple[int, int], generator: np.random.
 def _gradient(stage: Stage, context: SearchContext, crop: SearchPair, tiles: Tensor) -> Tensor:
     """Compute the gradient of a stage's loss with respect to 2×1×h×w tiles in units of epsilon."""
     height, width = crop.left.shape[2:]
-    change = context.whole(context.epsilon * tiles)[..., :height, :width].requires_grad_()
-    views = clamp_unit(torch.cat((crop.left, crop.right)) + change)
-    (gradient,) = torch.autograd.grad(stage.loss(context.network, views, crop.reference), change)
+    change = context.whole(context.epsilon * tiles)[..., :height, :width]
+
+    def loss_of(change: Tensor) -> Tensor:
+        return stage.loss(context.network, clamp_unit(torch.cat((crop.left, crop.right)) + change), crop.reference)
+
+    try:
+        with Passes.of(context.network) as passes:
+            _, (gradient,) = passes.gradients(loss_of, change, exact=False)
+    except NotFiniteError:  # this crop then contributes nothing
+        return torch.zeros_like(tiles)
 
     # Sum the gradient over all repetitions of the tile.
     tile_height, tile_width = tiles.shape[2:]
@@ -155,7 +164,8 @@ def _lead_of_false_match(network: StereoNetwork, views: Tensor, reference: Tenso
 
 def _pixels_too_near(network: StereoNetwork, views: Tensor, reference: Tensor) -> Tensor:
     """Return a smooth count of the disparities that are over 3 px too large. A one-sided loss aligns the gradients."""
-    excess = (_with_few_iterations(network)(*views.split(1)).disparity - reference)[valid_pixels(reference)]
+    disparity = Passes.of(_with_few_iterations(network)).output(*views.split(1), finest_only=True).disparity
+    excess = (disparity - reference)[valid_pixels(reference)]
     return torch.sigmoid((excess - 3) / SOFTNESS).sum()
 
 
@@ -164,6 +174,5 @@ def _with_few_iterations(network: StereoNetwork) -> StereoNetwork:
     if getattr(network.options, "iterations", 0) <= ITERATIONS:
         return network
     shorter = copy(network)
-    vars(shorter).pop("estimate", None)  # remove the benchmark's pass counter, which calls the original network
     shorter.options = replace(network.options, iterations=ITERATIONS)
     return shorter

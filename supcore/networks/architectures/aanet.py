@@ -18,6 +18,7 @@ from supcore.networks.architectures.aanet_features import (
 from supcore.networks.architectures.aanet_layers import LEAK, Bottleneck, conv_norm_leaky
 from supcore.networks.architectures.aanet_refinement import HourglassRefinement, ResidualRefinement
 from supcore.networks.base import StereoNetwork, StereoOutput
+from supcore.networks.fast.both_views import of_both_views
 from supcore.networks.fast.correlation_volume import correlation_volume
 from supcore.networks.layers.blocks import conv_norm_2d
 from supcore.networks.layers.losses import masked_smooth_l1
@@ -56,13 +57,16 @@ class AdaptiveAggregationNetwork(StereoNetwork):
 
     def _matched_features(self, images: Tensor) -> Tensor:
         """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
-        return self.fpn(self.feature_extractor(images))[0]
+        return self._pyramid(images)[0]
+
+    def _pyramid(self, images: Tensor) -> list[Tensor]:
+        pyramid: list[Tensor] = self.fpn(self.feature_extractor(images))
+        return pyramid
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """Return disparity maps at full, 1/3 and 1/2 resolution, each in pixels of its own resolution."""
         # Extract features from both views with shared weights, at 1/3, 1/6 and 1/12 resolution.
-        left_pyramid = self.fpn(self.feature_extractor(left))
-        right_pyramid = self.fpn(self.feature_extractor(right))
+        left_pyramid, right_pyramid = of_both_views(self, left, right, self._pyramid)
 
         # Aggregate the correlation volumes of all three scales, and regress the disparity at 1/3 resolution.
         third = expected_disparity(self.aggregation(left_pyramid, right_pyramid))
@@ -87,6 +91,7 @@ class AANet(AdaptiveAggregationNetwork):
     """AANet: bottleneck features with a top-down pyramid, refinement by dilated residual blocks."""
 
     padding_unit = 12
+    _searches_in_bfloat16 = True
     encoder_stages = ("feature_extractor.conv1", "layer1", "layer2", "layer3", "fpn")
 
     def __init__(self, options: AANetOptions = AANetOptions()) -> None:

@@ -9,6 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks.base import StereoNetwork, StereoOutput
+from supcore.networks.fast.both_views import in_one_batch, share_a_batch
 from supcore.networks.fast.convolution_3d import Convolution3d
 from supcore.networks.fast.matching_convolution import convolve_matching_volume
 from supcore.networks.layers.blocks import conv_norm_2d, conv_norm_3d, initialize_convolution, transposed_norm_3d
@@ -29,6 +30,7 @@ class DeepPruner(StereoNetwork):
     family = "PatchMatch"
     year = 2019
     takes_generator = True
+    _searches_in_bfloat16 = True
     encoder_stages = ("firstconv", "layer1", "layer2", "layer3", "layer4", "lastconv")
 
     def __init__(self, options: DeepPrunerOptions = DeepPrunerOptions()) -> None:
@@ -111,8 +113,12 @@ class DeepPruner(StereoNetwork):
         first_positions, second_positions = self._positions(left, noise, generator)
 
         # Extract features from both views with shared weights. Keep the finer left features for the refinement.
-        half, quarter, left_features = self.feature_extraction.stages(left)
-        right_features = self.feature_extraction(right)
+        extractor = self.feature_extraction
+        if share_a_batch(extractor, left):
+            (half, quarter, left_features), (*_, right_features) = in_one_batch(extractor.stages, left, right)
+        else:
+            half, quarter, left_features = extractor.stages(left)
+            right_features = extractor(right)
 
         # Run PatchMatch on the full disparity range, then predict the bounds. Samples are integers without gradients.
         with torch.no_grad():
@@ -189,8 +195,7 @@ class DeepPruner(StereoNetwork):
         self, images: Tensor, noise: Sequence[Tensor] | None, generator: torch.Generator | None
     ) -> Sequence[Tensor]:
         """Return the initial PatchMatch positions for both searches; see :meth:`estimate`."""
-        size = [side // self.options.matching_scale for side in images.shape[-2:]]
-        shapes = [(len(images), count, *size) for count in (self.options.intervals, self.options.range_samples)]
+        shapes = self._noise_shapes(len(images), images.shape[-2:])
         if noise is not None:
             if generator is not None:
                 raise ValueError("noise and generator exclude each other")
@@ -198,11 +203,21 @@ class DeepPruner(StereoNetwork):
             if given_shapes != shapes:
                 raise ValueError(f"noise must have the shapes {shapes}, got {given_shapes}")
         elif generator is not None:
-            noise = [torch.rand(shape, generator=generator, device=generator.device) for shape in shapes]
+            noise = _drawn_noise(shapes, generator)
         else:
             noise = self._reproducible_noise(images, shapes)
         images = at_least_float32(images)
         return [positions.to(images) for positions in noise]
+
+    def _noise_shapes(self, count: int, padded_size: Sequence[int]) -> list[tuple[int, ...]]:
+        size = [side // self.options.matching_scale for side in padded_size]
+        return [(count, samples, *size) for samples in (self.options.intervals, self.options.range_samples)]
+
+    def _noise_for(self, left: Tensor, generator: torch.Generator | None) -> list[Tensor]:
+        shapes = self._noise_shapes(len(left), [side + self._pixels_to_add(side, True) for side in left.shape[-2:]])
+        if generator is not None:
+            return _drawn_noise(shapes, generator)
+        return [] if self.options.redraw else self._reproducible_noise(left, shapes)
 
     def _reproducible_noise(self, images: Tensor, shapes: Sequence[tuple[int, ...]]) -> list[Tensor]:
         """Draw seeded random positions with the given shapes. Drawing on the CPU makes them device-independent."""
@@ -215,6 +230,10 @@ class DeepPruner(StereoNetwork):
         for _, *shape in shapes:
             noise.append(torch.cat([torch.rand((1, *shape), generator=generator) for generator in generators]))
         return noise
+
+
+def _drawn_noise(shapes: Sequence[tuple[int, ...]], generator: torch.Generator) -> list[Tensor]:
+    return [torch.rand(shape, generator=generator, device=generator.device) for shape in shapes]
 
 
 def leaky_2d(inputs: int, outputs: int, dilation: int = 1) -> nn.Sequential:

@@ -97,7 +97,7 @@ class MCCNN(StereoNetwork):
 
 def standardized(image: Tensor) -> Tensor:
     """Convert N×3×H×W images to grayscale, N×1×H×W, and normalize each to mean 0 and standard deviation 1."""
-    weights = image.new_tensor(_GRAY).view(1, 3, 1, 1)
+    weights = torch.stack([image.new_full((1, 1, 1), weight) for weight in _GRAY], dim=1)  # a CUDA graph cannot upload
     gray = (weights * image).sum(dim=1, keepdim=True)
     centered = gray - gray.mean(dim=(2, 3), keepdim=True)
     variance = centered.square().mean(dim=(2, 3), keepdim=True)

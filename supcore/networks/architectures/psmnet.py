@@ -11,6 +11,7 @@ from torch import Tensor, nn
 
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.alterations import is_altered
+from supcore.networks.fast.both_views import of_both_views
 from supcore.networks.fast.concatenation_convolution import convolve_concatenation_volume
 from supcore.networks.fast.fusion import RELU, fused
 from supcore.networks.fast.soft_argmin import soft_argmin
@@ -36,6 +37,7 @@ class PSMNet(StereoNetwork):
     family = "volume"
     year = 2018
     padding_unit = 16
+    _searches_in_bfloat16 = True
     encoder_stages = ("firstconv", "layer1", "layer2", "layer3", "layer4", "lastconv")
 
     def __init__(self, options: PSMNetOptions = PSMNetOptions()) -> None:
@@ -62,8 +64,7 @@ class PSMNet(StereoNetwork):
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """Return the disparity maps of the last hourglass (the prediction), the first and the second."""
         # Extract features from both views with shared weights and spatial pyramid pooling: N×C×H/4×W/4.
-        left_features = self.feature_extraction(left)
-        right_features = self.feature_extraction(right)
+        left_features, right_features = of_both_views(self.feature_extraction, left, right)
 
         # The cost volume, N×2C×D/4×H/4×W/4, concatenates left features with right features shifted by each disparity.
         # It would take 126 MB for a 256×640 pair, so its first convolution is computed without materializing it.

@@ -44,6 +44,10 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
     if is_exporting() or is_altered(layer):
         convolved: Tensor = layer(concatenation_volume(left, right, disparities))
         return convolved
+    if left.is_cuda and left.dtype != torch.float32 and left.dtype != torch.float64:
+        # The matrix units convolve the whole volume in less time than the many small steps below take to launch.
+        convolved = layer(_whole_volume(left, right, disparities))
+        return convolved
     left_weight, right_weight = layer.weight.chunk(2, dim=1)
 
     # Masks over the 3 depth × 3 column taps, for each offset e: the taps that are defined, and the taps that read the
@@ -67,6 +71,16 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
     if layer.bias is None:
         return result
     return result.add_(layer.bias.to(result.dtype).view(-1, 1, 1, 1))
+
+
+def _whole_volume(left: Tensor, right: Tensor, disparities: int) -> Tensor:
+    """Compute ``concatenation_volume`` in channels-last format, with a few operations for all disparities."""
+    width = left.shape[3]
+    is_defined = torch.arange(width, device=left.device) >= torch.arange(disparities, device=left.device).view(-1, 1, 1)
+    lefts = left.permute(0, 2, 3, 1).unsqueeze(1) * is_defined.unsqueeze(3)
+    padded = F.pad(right.permute(0, 2, 3, 1), (0, 0, disparities - 1, 0))
+    rights = padded.unfold(2, width, 1).permute(0, 2, 1, 4, 3).flip(1)
+    return torch.cat((lefts, rights), dim=4).permute(0, 4, 1, 2, 3)
 
 
 def _in_order_of(layer: nn.Conv3d, kernels: Tensor) -> Tensor:

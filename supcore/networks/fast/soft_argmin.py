@@ -10,7 +10,7 @@ Sums have a fixed order, so results do not depend on the number of threads, and 
 """
 
 from collections.abc import Iterator
-from functools import partial
+from functools import partial, reduce
 from typing import Any
 
 import torch
@@ -61,6 +61,9 @@ def soft_argmin(
         matrices = []
         for coarse, fine in zip(coarse_size, size, strict=True):
             matrices.append(_interpolation(coarse, fine, align_corners, volume))
+        if torch.compiler.is_compiling():
+            _, rows, columns = matrices
+            return _fusible(torch.matmul(rows, torch.matmul(volume, columns.t())), size[0], align_corners)
         if by_kernels:
             depths, rows, columns = matrices
             return compiled_soft_argmin(torch.matmul(volume, columns.t()), depths, rows, convolution_backend())
@@ -72,6 +75,38 @@ def _interpolation(coarse: int, fine: int, align_corners: bool, like: Tensor) ->
     """Return the fine×coarse matrix that interpolates linearly along one axis."""
     identity = torch.eye(coarse, device=like.device, dtype=like.dtype).unsqueeze(0)
     return F.interpolate(identity, fine, mode="linear", align_corners=align_corners)[0].t().contiguous()
+
+
+def _fusible(volume: Tensor, disparities: int, align_corners: bool) -> Tensor:
+    """Upsample N×d×H×W logits to D disparities and regress them, in a form that a compiler fuses into one kernel.
+
+    Each term holds one disparity of every interval between two coarse levels, so no step needs an index.
+    """
+    levels = volume.shape[1]
+    # Disparity i lies at the coarse level (slope · i + shift) / unit.
+    slope, shift, unit = 2 * levels, levels - disparities, 2 * disparities
+    if align_corners:
+        slope, shift, unit = levels - 1, 0, disparities - 1
+    if slope == 0:
+        return volume[:, :1] * 0 + (disparities - 1) / 2
+
+    # The intervals begin at the levels -1 … d - 1. Beyond the outer levels, the logits are constant.
+    interval = torch.arange(-1, levels, device=volume.device).view(-1, 1, 1)
+    padded = torch.cat((volume[:, :1], volume, volume[:, -1:]), dim=1)
+    first = -((shift - unit * interval) // slope)
+    logits = []
+    for number in range(-(-unit // slope)):
+        disparity = first + number
+        distance = slope * disparity + shift - unit * interval
+        exists = (distance < unit) & (disparity >= 0) & (disparity < disparities)
+        between = torch.lerp(padded[:, :-1], padded[:, 1:], distance.to(volume.dtype) / unit)
+        logits.append(torch.where(exists, between, -torch.inf))
+
+    largest = reduce(torch.maximum, logits).detach().amax(dim=1, keepdim=True)
+    weights = [(each - largest).exp() for each in logits]
+    total = reduce(torch.add, weights).sum(dim=1, keepdim=True)
+    weighted = reduce(torch.add, [weight * (first + number) for number, weight in enumerate(weights)])
+    return weighted.sum(dim=1, keepdim=True) / total
 
 
 class _SoftArgmin(torch.autograd.Function):

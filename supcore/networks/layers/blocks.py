@@ -143,6 +143,9 @@ class DeformableConvolution(nn.Module):
     def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor]:
         """Compute the offsets, N×36×H×W, and the mask logits, N×18×H×W."""
         layer = self.offset_conv
+        if features.is_cuda:  # our kernels read the two parts in place
+            offsets, logits = layer(features).split([36, 18], dim=1)
+            return offsets, logits
         both = None
         if is_altered(layer):
             both = layer(features)

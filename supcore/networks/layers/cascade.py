@@ -13,6 +13,7 @@ from torch import Tensor, nn
 
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast.alterations import has_altered_part
+from supcore.networks.fast.both_views import in_one_batch, of_both_views
 from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.networks.fast.distance_volume import distances_around
 from supcore.networks.fast.thin_convolution import ThinConvolution3d
@@ -37,10 +38,8 @@ class CascadeNetwork(StereoNetwork):
     def _features(self, left: Tensor, right: Tensor) -> tuple[Sequence[Tensor], Sequence[Tensor]]:
         """Extract the features of both views. With the compiled kernels, both are batched to reduce call overhead."""
         if not self._uses_kernels(left) or self.training or has_altered_part(self.feature_extraction):
-            return self.feature_extraction(left), self.feature_extraction(right)
-        scales = self.feature_extraction(torch.cat((left, right)))
-        lefts, rights = zip(*(features.chunk(2) for features in scales), strict=True)
-        return lefts, rights
+            return of_both_views(self.feature_extraction, left, right)
+        return in_one_batch(self.feature_extraction, left, right)
 
     def _uses_kernels(self, values: Tensor) -> bool:
         return self.is_accelerated and kernels_apply(values)

@@ -10,7 +10,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, scene_candidates
@@ -20,6 +19,7 @@ from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork, StereoOutput
+from supcore.networks.passes import Passes, frozen
 from supcore.training.attacks import attack_target, tall_sup, window
 from supcore.training.defaults import ATTACK_STEPS, FOR_SMALL, STRIPE_EFFORT, attack_count
 from supcore.training.distributed import Shard
@@ -244,7 +244,8 @@ class AlternatingFinetuning(Finetuning):
 
         views = torch.stack((left, right), dim=1)
         if self._running:
-            signs = self._running.climb(network, views, signs, epsilons, truth, sides)
+            self._passes = Passes.of(network)  # keeps its CUDA graphs for the next step
+            signs = self._running.climb(self._passes, views, signs, epsilons, truth, sides)
         left, right = (views + (epsilons * signs).to(views.device)).clamp(0, 1).unbind(1)
         return left.contiguous(), right.contiguous()
 

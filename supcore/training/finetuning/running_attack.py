@@ -11,9 +11,9 @@ import torch
 import torch.distributed as dist
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen, gradients_of, with_gradients
 from supcore.attack.sup.error_ascent import FARTHER, MOMENTUM, NEARER, change_along, direction_of, smooth_errors
-from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
+from supcore.utils.runtime.device import upload
 from supcore.utils.runtime.seeding import torch_generator
 
 WIDTHS = (64, 48, 80, 64, 96)  # px, of successive tiles; the periods in a tile divide its width
@@ -50,11 +50,11 @@ class RunningAttack:
             if (step + 1 + index * LIFETIME // len(SIDES)) % LIFETIME == 0:
                 self.tiles[index] = self._new(step, index)
                 self._velocities[index] = torch.zeros_like(self.tiles[index])
-        self.tiles = [with_gradients(tiles) for tiles in self.tiles]
+        self.tiles = [tiles.detach().clone().requires_grad_() for tiles in self.tiles]
 
     def climb(
         self,
-        network: StereoNetwork,
+        passes: Passes,
         views: Tensor,
         signs: Tensor,
         epsilons: Tensor,
@@ -64,23 +64,26 @@ class RunningAttack:
         """Take a step with the tiles, and return the perturbations of the crops after a step of their own.
 
         Args:
-            network: the network that is trained.
+            passes: those of the network that is trained.
             views: N×2×3×h×w, the left and right crops in [0, 1].
             signs: their perturbations in [-1, 1], on the CPU. They may have been cut from :attr:`tiles`.
             epsilons: N×1×1×1×1, the bound of each perturbation, which is 0 for a clean crop.
             truth: the N×1×h×w labels in pixels, where 0 marks missing values.
             sides: for each crop, see :func:`~supcore.attack.sup.error_ascent.smooth_errors`.
         """
-        own_step = torch.zeros_like(signs, requires_grad=True)
-        with frozen(network):
+
+        def loss_of(own_step: Tensor, *_: Tensor) -> Tensor:
             change = (epsilons * (signs + own_step)).to(views.device)
-            disparities = network(*(views + change).clamp(0, 1).unbind(1)).disparity
+            disparities = passes.output(*(views + change).clamp(0, 1).unbind(1), finest_only=True).disparity
             errors = torch.stack([smooth_errors(*crop) for crop in zip(disparities, truth, sides, strict=True)])
-            of_crops, *of_tiles = gradients_of((errors * (truth > 0)).sum(), [own_step, *self.tiles], network)
+            return (errors * (truth > 0)).sum()
+
+        with passes:
+            _, (of_crops, *of_tiles) = passes.gradients(loss_of, torch.zeros_like(signs), *self.tiles)
 
         for index, gradient in enumerate(of_tiles):
             if dist.is_initialized():
-                gradient = gradient.to(views.device)
+                gradient = upload(gradient, views.device)
                 dist.all_reduce(gradient)
             if gradient.any():
                 self._velocities[index] = MOMENTUM * self._velocities[index] + direction_of(gradient.cpu())

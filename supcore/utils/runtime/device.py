@@ -44,6 +44,18 @@ def use_full_float32() -> None:
     """
     torch.backends.cudnn.allow_tf32 = False
     torch.backends.cuda.matmul.allow_tf32 = False
+    # The first flag only makes the operators inherit `torch.backends.fp32_precision`, which may be "tf32".
+    cudnn: Any = torch.backends.cudnn
+    cudnn.conv.fp32_precision = cudnn.rnn.fp32_precision = "ieee"
+
+
+def upload(tensor: Tensor, device: torch.device | str) -> Tensor:
+    """Return a tensor on a device. Unlike ``tensor.to(device)``, a copy to a GPU does not wait for its queued work."""
+    if torch.device(device).type == "cuda" and tensor.is_cpu and not tensor.requires_grad:
+        # A copy of its own, because the caller may change a tensor that is pinned already before it has been read.
+        pinned = torch.empty(tensor.shape, dtype=tensor.dtype, device="cpu", pin_memory=True)
+        return pinned.copy_(tensor).to(device, non_blocking=True)
+    return tensor.to(device)
 
 
 def driver_problem(index: int = 0) -> str | None:
@@ -128,6 +140,10 @@ def is_exporting() -> bool:
     return bool(torch.compiler.is_exporting() or torch.jit.is_tracing())
 
 
+# `torch.compile` then calls the function instead of tracing it. Some versions would trace it as True.
+is_exporting._dynamo_marked_constant = True  # type: ignore[attr-defined]
+
+
 def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:
     """Return the precision in which convolutions run fastest on a device.
 
@@ -146,9 +162,16 @@ def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:
 def full_precision(tensor: Tensor) -> Any:
     """Return a context that disables autocast on the tensor's device, so operations keep their input precision."""
     device = tensor.device.type
-    if not torch.amp.is_autocast_available(device):
+    if not _has_autocast(device):
         return nullcontext()
     return torch.autocast(device, enabled=False)
+
+
+def _has_autocast(device: str) -> bool:
+    return torch.amp.is_autocast_available(device)
+
+
+_has_autocast._dynamo_marked_constant = True  # type: ignore[attr-defined]
 
 
 def at_least_float32(tensor: Tensor) -> Tensor:

@@ -5,11 +5,11 @@ import pytest
 import torch
 
 from supcore import load_pretrained
-from supcore.attack.attacked_networks import frozen
 from supcore.attack.screening import SearchContext, SearchPair
 from supcore.benchmark.screening.gradient import further_starts
 from supcore.benchmark.screening.matching_costs import _lead_of_false_match, has_matching_costs
 from supcore.networks import build_network
+from supcore.networks.passes import frozen
 from tests.unit.benchmark.test_runner import held_out
 
 pytestmark = pytest.mark.thorough

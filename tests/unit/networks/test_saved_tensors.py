@@ -10,9 +10,9 @@ from torch import nn
 from torch.autograd.graph import saved_tensors_hooks
 
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, UniversalAttack
-from supcore.attack.attacked_networks import frozen
 from supcore.networks.acceleration import accelerate
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from tests.unit.networks.small import RICHEST, random_pair, untrained
 
@@ -96,13 +96,13 @@ def test_a_frozen_network_has_the_same_gradients_with_fewer_bytes(name, monkeypa
         return network(left, right).disparity
 
     before, expected = saved_and_found(disparity, *pair)
-    after, found = saved_and_found(disparity, *pair, context=lambda: frozen(network, pixels=MANY))
+    after, found = saved_and_found(disparity, *pair, context=MemorySavingBackward)
     assert_same_bits(found, expected)
     assert after < 0.8 * before, f"{after} of {before} bytes"
 
 
-@pytest.mark.parametrize(("architecture", "pixels"), [("their_module:TheirNetwork", MANY), ("psmnet", MANY - 1)])
-def test_other_networks_and_small_images_save_as_before(architecture, pixels, monkeypatch):
+@pytest.mark.parametrize(("architecture", "missing"), [("their_module:TheirNetwork", 0), ("psmnet", 1)])
+def test_other_networks_and_small_images_save_as_before(architecture, missing, monkeypatch):
     monkeypatch.setenv("SUPCORE_CONV_BACKEND", "torch")  # the trial runs of the kernels would save tensors, too
     network = untrained("psmnet").requires_grad_(False)
     network.architecture = architecture
@@ -112,7 +112,8 @@ def test_other_networks_and_small_images_save_as_before(architecture, pixels, mo
         return network(left, right).disparity
 
     before, _ = saved_and_found(disparity, *pair)
-    after, _ = saved_and_found(disparity, *pair, context=lambda: frozen(network, pixels=pixels))
+    monkeypatch.setattr("supcore.networks.passes._MANY_PIXELS", pair[0][:, 0].numel() + missing)
+    after, _ = saved_and_found(lambda *views: Passes.of(network).output(*views).disparity, *pair)
     assert after == before
 
 
@@ -128,7 +129,7 @@ def per_image(network, left, right):
 @pytest.mark.thorough
 @pytest.mark.parametrize("attack", [universal, per_image])
 def test_attacks_on_many_pixels_save_less(attack, monkeypatch):
-    monkeypatch.setattr("supcore.attack.attacked_networks._MANY_PIXELS", 64 * 96)
+    monkeypatch.setattr("supcore.networks.passes._MANY_PIXELS", 64 * 96)
     network = untrained("psmnet")
     saved_per_pixel = []
     for width in (80, 96):
@@ -144,7 +145,7 @@ def test_iterations_recomputed_in_another_thread_save_the_same():
     network = accelerate(untrained("raft_stereo")).eval().requires_grad_(False)
     network.options = dataclasses.replace(network.options, recompute=True)
     pair = [view.requires_grad_() for view in random_pair()]
-    with frozen(network, pixels=MANY), ThreadPoolExecutor(1) as threads:
+    with MemorySavingBackward(), ThreadPoolExecutor(1) as threads:
         loss = network(*pair).disparity.mean()
         found = threads.submit(torch.autograd.grad, loss, pair, retain_graph=True).result()
         assert_same_bits(found, torch.autograd.grad(loss, pair))

@@ -6,7 +6,6 @@ import torch
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained, read_pair
 from supcore.attack import PerImageAttack
-from supcore.attack.attacked_networks import frozen, gradients_of
 from supcore.attack.options import per_image_options
 from supcore.corruptions import corrupt
 from supcore.data.dataset import StereoDataset, find_pairs
@@ -16,6 +15,7 @@ from supcore.metrics import d1_error, end_point_error
 from supcore.training import TrainingOptions, train_stereo
 from supcore.utils.runtime.stage_versions import VERSIONS
 from tests.configurations import REPOSITORY
+from tests.toy_network import gradients_of_mean
 from tests.unit.networks.custom.test_habits import NAME
 from tests.unit.networks.onnx.test_network import export, match
 
@@ -46,8 +46,7 @@ def networks(folder):
 def of_foreign(network):
     """The conventions are probed, and the size needs padding."""
     left, right = (view[..., 5:, 3:] for view in pair())
-    with frozen(network):
-        (gradient,) = gradients_of(network(left.requires_grad_(), right).disparity.mean(), [left], network)
+    gradient, _ = gradients_of_mean(network, left, right)
     return [network.predict(left, right).mean(), network.predict(left, right).std(), gradient.abs().sum()]
 
 

@@ -11,6 +11,7 @@ from supcore.attack.options import per_image_options
 from supcore.errors import SupError
 from supcore.metrics import target_success
 from supcore.networks import StereoNetwork, load_pretrained
+from supcore.networks.passes import Passes
 from tests.unit.attack.streets import streets
 
 pytestmark = pytest.mark.thorough
@@ -124,7 +125,7 @@ def test_losses_and_gradients_are_means_over_draws(images):
     targets = torch.ones(2, 1, 32, 64)
 
     def objective(draws):
-        return Objective(Noisy(), targets, [0, 1], [torch.Generator()] * 2, PerImageOptions(draws=draws))
+        return Objective(Passes.of(Noisy()), targets, [0, 1], [torch.Generator()] * 2, PerImageOptions(draws=draws))
 
     torch.manual_seed(0)
     losses, gradients = zip(*[objective(draws=1).gradients(views) for _ in range(3)], strict=True)

@@ -8,9 +8,10 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation, UniversalAttack
-from supcore.attack.attacked_networks import gradients_of
 from supcore.networks import build_network
+from supcore.networks.passes import Passes
 from tests.configurations import REPOSITORY
+from tests.toy_network import gradients_of_mean
 
 NAME = f"{Path(__file__).with_name('compiled.py')}:build"
 
@@ -23,8 +24,7 @@ def check_eager_run(reentrant):
     assert network.predict(left, right).min() >= 10
     UniversalAttack(network, StereoPerturbation((8, 8), (16, 32), 0.02)).step(left, right)
     if not reentrant:  # which supports only leaves
-        computed = 0.5 * left.requires_grad_()
-        assert gradients_of(network(computed, right).disparity.mean(), [computed], network)[0].any()
+        assert gradients_of_mean(network, 0.5 * left.requires_grad_(), right)[0].any()
     assert source.COMPILED == []
 
     torch.compile(lambda values: values + 1, backend=source.recording)(right)
@@ -72,6 +72,7 @@ def test_flex_attention_keeps_its_gradient():
     left, right = torch.rand(2, 1, 3, 32, 64, generator=torch.Generator().manual_seed(0))
     right.requires_grad_()
     (expected,) = torch.autograd.grad(network.net(left, right).sum(), right)
-    (gradient,) = gradients_of(network(left, right).disparity.sum(), [right], network)
+    passes = Passes.of(network)
+    _, (gradient,) = passes.gradients(lambda view: passes.output(left, view).disparity.sum(), right)
     assert expected.any()
     torch.testing.assert_close(gradient, expected)

@@ -9,7 +9,6 @@ import torch
 import torch.nn.functional as F
 
 from supcore import accelerate, load_pretrained, read_pair
-from supcore.attack.attacked_networks import frozen, gradients_of
 from supcore.attack.search_utils import compare_with_search
 from supcore.errors import SupError
 from supcore.networks import save_weights
@@ -17,6 +16,7 @@ from supcore.ops.convolution_kernels import convolution_backend
 from supcore.utils.files.tensors import write_tensors
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY
+from tests.toy_network import gradients_of_mean
 
 FILE = Path(__file__).with_name("habits.py")
 NAME = f"{FILE}:Matcher"
@@ -72,8 +72,7 @@ def test_predictions_and_gradients_are_those_of_the_module(seed, tmp_path):
             views = [view.clone().requires_grad_() for view in pairs(*shape)]
             expected = by_itself(plain, *views)
             torch.testing.assert_close(network.predict(*views), expected, atol=1e-3, rtol=1e-4)
-            with frozen(network):
-                gradient = torch.cat(gradients_of(network(*views).disparity.mean(), views, network))
+            gradient = torch.cat(gradients_of_mean(network, *views))
             expected_gradient = torch.cat(torch.autograd.grad(expected.mean(), views))
             assert (gradient - expected_gradient).norm() < 0.02 * expected_gradient.norm(), (chosen, shape)
     assert all("may have other conventions" in doubt for doubt in doubts)  # it is a weak matcher
@@ -121,8 +120,7 @@ def test_a_fault_in_the_kernels_can_only_weaken_a_search(caplog):
     for width in (96, 80):
         views = [view.clone().requires_grad_() for view in pairs(1, 64, width)]
         network.predict(*views, is_search=True)
-        with frozen(network, plain):
-            found, expected = (gradients_of(each(*views).disparity.mean(), views, each)[0] for each in (network, plain))
+        found, expected = (gradients_of_mean(each, *views)[0] for each in (network, plain))
         assert (found - expected).norm() < 0.02 * expected.norm()
     assert caplog.text.count("because with them its gradient differs") == 1
 

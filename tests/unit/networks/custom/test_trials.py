@@ -8,6 +8,8 @@ from torch import nn
 
 from supcore.benchmark.progress import PassCost, Progress, counting_passes
 from supcore.networks.acceleration import accelerate
+from supcore.networks.passes import Passes
+from tests.toy_network import gradients_of_mean
 from tests.unit.networks.custom.plain import as_users_module
 
 
@@ -47,6 +49,6 @@ def test_the_benchmark_does_not_count_the_comparison_of_kernels(views):
     network = accelerate(as_users_module(Noisy()).requires_grad_(False))
     progress = Progress()
     with counting_passes(network, progress):
-        network.predict(*views, is_search=True)
-        network(*views.requires_grad_())
+        Passes.of(network).errors(*views, torch.ones_like(views[0, :, :1]), seed=0, exact=False)
+        gradients_of_mean(network, *views)
     assert progress.done == PassCost(predictions=2, gradients=2)

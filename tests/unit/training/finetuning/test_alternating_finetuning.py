@@ -11,6 +11,7 @@ from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import stack_pairs
 from supcore.metrics import d1_error
 from supcore.networks.guard import FALLBACK_WEIGHTS
+from supcore.networks.passes import Passes
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.training.finetuning.pool import cut_out
 from supcore.training.finetuning.running_attack import SIDES, RunningAttack
@@ -66,7 +67,7 @@ def test_the_running_tiles_and_the_step_of_a_crop_raise_the_error():
         signs = cut_out(attack.tiles[0], torch.arange(SIZE[0]), torch.arange(SIZE[1]), torch.zeros(SIZE[0]).long())[
             None
         ]
-        stepped = attack.climb(network, views, signs, torch.full((1, 1, 1, 1, 1), 0.02), clean, SIDES[:1])
+        stepped = attack.climb(Passes.of(network), views, signs, torch.full((1, 1, 1, 1, 1), 0.02), clean, SIDES[:1])
         errors.append((error(signs), error(stepped)))
     assert stepped.abs().max() <= 1
     assert errors[0][0] + 10 < errors[-1][0]

@@ -1,4 +1,4 @@
-"""Choose the batch size of a search according to the device, its memory and its tensor size limits."""
+"""Choose the batch size according to the device, its memory and its tensor size limits."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -8,10 +8,9 @@ from typing import Any
 import torch
 from torch.overrides import TorchFunctionMode
 
-from supcore.attack.search_utils import seeded_prediction
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import SupError, lack_of_memory
-from supcore.networks import StereoNetwork
+from supcore.networks.base import StereoNetwork
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.runtime.device import forked_random_state
 
@@ -20,6 +19,7 @@ ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do n
 MOST_PIXELS_ON_CPU = 100_000
 ON_GPU = 64  # the initial GPU batch size, which is reduced if memory runs out
 MOST_PIXELS_ON_GPU = 64 * 256 * 320  # the maximum pixels per view in a GPU batch, summed over its pairs
+_FEWER_IF_LARGE = 4  # larger networks fill a GPU with this many times fewer pixels
 # The largest mean disparity change, in px, that batching may cause. Rounding cannot explain a larger change.
 MOST_CHANGE_BY_BATCH = 0.01
 # Many GPU kernels use 32-bit indices, and fail or return zeros for larger tensors (PyTorch issue 141831).
@@ -30,23 +30,23 @@ _TOO_LARGE = re.compile(
 )
 
 
+def suitable_size(network: StereoNetwork, pairs: Sequence[StereoPair]) -> int:
+    """Choose the batch size for a network and pairs of equal size. It is 1 if batching affects the predictions."""
+    height, width = pairs[0].disparity.shape[-2:]
+    if network.device.type == "cpu":
+        return ON_CPU if network._has_few_channels and height * width <= MOST_PIXELS_ON_CPU else 1
+    if _has_onnx_file(network) or not _keeps_pairs_apart(network, pairs):
+        return 1
+    by_pixels = MOST_PIXELS_ON_GPU // (height * width * (1 if network._has_few_channels else _FEWER_IF_LARGE))
+    by_elements = _MOST_ELEMENTS // _largest_tensor(network, pairs[0])
+    return max(1, min(ON_GPU, by_pixels, by_elements))
+
+
 @dataclass
 class Batches:
     """A batch size that is halved whenever a batch runs out of memory or exceeds a GPU's tensor size limit."""
 
     size: int = 1
-
-    @classmethod
-    def suiting(cls, network: StereoNetwork, pairs: Sequence[StereoPair]) -> Batches:
-        """Choose the batch size for a network and pairs of equal size. It is 1 if batching affects the predictions."""
-        height, width = pairs[0].disparity.shape[-2:]
-        if network.device.type == "cpu":
-            return cls(ON_CPU if network._has_few_channels and height * width <= MOST_PIXELS_ON_CPU else 1)
-        if _has_onnx_file(network) or not _keeps_pairs_apart(network, pairs):
-            return cls(1)
-        by_pixels = MOST_PIXELS_ON_GPU // (height * width)
-        by_elements = _MOST_ELEMENTS // _largest_tensor(network, pairs[0])
-        return cls(max(1, min(ON_GPU, by_pixels, by_elements)))
 
     def attempt[Result](self, work: Callable[[int], Result]) -> Result:
         """Call ``work`` with the batch size, halving the size and retrying while the batch is too large."""
@@ -97,7 +97,7 @@ class _Sizes(TorchFunctionMode):
 def _largest_tensor(network: StereoNetwork, pair: StereoPair) -> int:
     """Return the number of elements of the largest tensor in the forward pass for one pair."""
     left, right = pair.views(network.device)
-    with _Sizes() as sizes:
+    with forked_random_state(left.device), _Sizes() as sizes:
         network.predict(left, right)
     return sizes.largest
 
@@ -105,13 +105,13 @@ def _largest_tensor(network: StereoNetwork, pair: StereoPair) -> int:
 def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> bool:
     """Return whether predictions are independent of the batch. Batch statistics or randomness can violate this."""
     if Architecture.of(network).is_built_in:
-        return not network.takes_generator
+        return True
     left, right = stack_pairs([pairs[0], pairs[len(pairs) - 1]]).views(network.device)
 
     def predict(first: int) -> torch.Tensor:
-        # The network stays in the mode that the caller has set, because the search will run it in that mode.
+        options = network.random_options(torch.Generator().manual_seed(0))
         with forked_random_state(left.device, 0):
-            return seeded_prediction(network, 0, left[first:], right[first:])
+            return network.predict(left[first:], right[first:], **options)
 
     alone = predict(1)
     try:
