@@ -81,9 +81,9 @@ def deform_conv2d(
     On a CPU, our kernels take 90 % less time and 40 % less memory than torchvision. Compared with the composition of
     PyTorch's operators, they take 45 % less time and 82 % less memory.
 
-    Half-precision arguments, such as those from ``torch.autocast``, are computed in float32. On a CPU that has
+    Half-precision arguments, such as those from ``torch.autocast``, are computed in float32. On a CPU or GPU that has
     instructions for bfloat16, our kernels perform the multiplications of a bfloat16 input in bfloat16; offsets, masks
-    and sums remain float32.
+    and sums remain float32. Our kernels return a channels-last output for a channels-last input.
 
     Args:
         input: N×C×H×W.
@@ -131,7 +131,8 @@ def deform_conv2d(
     choice = "torch" if is_exporting() else _use_backend(input.device.type)
     input_dtype = input.dtype
     factor_dtype = dtype
-    if choice == "cpp" and input_dtype == torch.bfloat16 and _has_bfloat16():
+    is_ours = choice in ("cpp", "cuda")
+    if is_ours and input_dtype == torch.bfloat16 and dtype == torch.float32 and _has_bfloat16(input.device):
         factor_dtype = torch.bfloat16
     input = input.to(factor_dtype)
     offset = offset.to(dtype)
@@ -142,7 +143,7 @@ def deform_conv2d(
         mask = mask.to(dtype)
 
     arguments = (input, offset, weight, bias, stride, padding, dilation, mask)
-    if choice in ("cpp", "cuda"):
+    if is_ours:
         out = torch.ops.supcore.deform_conv2d(*arguments)
     elif choice == "torchvision":
         import torchvision
@@ -153,8 +154,8 @@ def deform_conv2d(
     return out.to(input_dtype)
 
 
-def _has_bfloat16() -> bool:
-    return fast_precision(torch.device("cpu")) == "bfloat16"
+def _has_bfloat16(device: torch.device) -> bool:
+    return fast_precision(device) == "bfloat16"
 
 
 _has_bfloat16._dynamo_marked_constant = True  # type: ignore[attr-defined]

@@ -43,8 +43,8 @@ def _empty_gradients(
 
 
 def _memory_format(input: Tensor) -> torch.memory_format:
-    """Return the format of the output and input gradient: channels-last for such CPU inputs, otherwise contiguous."""
-    if input.device.type != "cpu" or input.is_contiguous():
+    """Return the format of the output and input gradient: channels-last for such inputs, otherwise contiguous."""
+    if input.is_contiguous():
         return torch.contiguous_format
     if input.is_contiguous(memory_format=torch.channels_last):
         return torch.channels_last

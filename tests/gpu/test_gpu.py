@@ -18,7 +18,7 @@ from supcore.utils.runtime.device import fix_arithmetic
 from supcore.workflow.jobs.device import claim_device
 from tests.unit.networks.small import sides, untrained
 from tests.unit.networks.test_base import scenes
-from tests.unit.ops.test_deform_conv import GRID, ODD, Case, run
+from tests.unit.ops.test_deform_conv import GRID, ODD, Case, assert_layouts_are_as_stated, run
 
 __all__ = ["scenes"]
 
@@ -97,6 +97,38 @@ def test_the_kernels_follow_bfloat16_autocast(convolve, gpu):
     with torch.autocast("cuda", torch.bfloat16):
         half = convolve(*arguments)
     assert (half.float() - full).abs().max() < 0.03 * full.abs().max()
+
+
+@pytest.mark.parametrize("memory_format", [torch.contiguous_format, torch.channels_last], ids=str)
+@pytest.mark.parametrize("case", [Case(1, 2, channels=64, outputs=32, size=(24, 40)), ODD[2], ODD[-1]], ids=str)
+def test_a_bfloat16_input_is_multiplied_in_bfloat16(convolve, gpu, case, memory_format):
+    """Results and gradients differ from those in float32 by less than a hundredth, as on a CPU."""
+    if torch.cuda.get_device_capability(gpu) < (8, 0):
+        pytest.skip("this GPU does not multiply bfloat16")
+    x, offset, weight, bias, *steps, mask = on(gpu, case.draw(torch.float32))
+    half_x = x.to(torch.bfloat16, memory_format=memory_format)
+    half_weight = weight.bfloat16()
+    with torch.autocast("cuda", torch.bfloat16):
+        # A float32 output gets the same gradient from `run` as torchvision's.
+        found = run(lambda *arguments: convolve(*arguments).float(), (half_x, offset, half_weight, bias, *steps, mask))
+    expected = run(torchvision.ops.deform_conv2d, (half_x.float(), offset, half_weight.float(), bias, *steps, mask))
+    for ours, wanted in zip(found, expected, strict=True):
+        assert (ours.float() - wanted).norm() < 0.01 * wanted.norm()
+    assert not torch.equal(found[0].bfloat16(), expected[0].bfloat16())  # otherwise it was computed in float32
+    assert_layouts_are_as_stated(torch.ops.supcore, gpu, torch.bfloat16, memory_format)
+
+
+def test_the_kernels_run_in_a_cuda_graph(convolve, gpu):
+    """A capture fails if the host waits for the device."""
+    arguments = on(gpu, Case(1, 2, channels=32, outputs=32, size=(24, 40)).draw(torch.float32))
+    run(convolve, arguments)  # loads the kernels and cuBLAS
+    graph = torch.cuda.CUDAGraph()
+    with torch.cuda.graph(graph):
+        replayed = run(convolve, arguments)
+    arguments[1].detach().neg_()
+    graph.replay()
+    for found, wanted in zip(replayed, run(convolve, arguments), strict=True):
+        assert (found - wanted).norm() < 1e-5 * wanted.norm()
 
 
 # ---- networks --------------------------------------------------------------------------------------------------------

@@ -1,18 +1,21 @@
 // Deformable convolution on a GPU: functions of an index, and the passes that are composed of them.
 //
 // They compile as plain C++ too: deform_conv.cu launches them on a stream, tests/unit/ops/emulated.cpp loops, so that a
-// machine without a GPU checks all of the indexing. Columns are images×channels×taps×pixels. Indices fit 32 bits, because
-// a pass takes only so many images at once.
+// machine without a GPU checks all of the indexing. Indices fit 32 bits, because a pass takes only so many images at once.
+//
+// Images have their channels last, so that a corner is one contiguous run of channels, however irregular the offsets
+// are. Columns are (images·pixels)×groups×taps×(channels/groups), so one matrix product serves all images. With values
+// (`scalar`) in bfloat16, positions, masks and sums (`real`) are float32. Results have the memory format of the image.
 #pragma once
 
 #include <ATen/Context.h>
 #include <ATen/Dispatch.h>
+#include <ATen/OpMathType.h>
 #include <ATen/ops/arange.h>
+#include <ATen/ops/bmm.h>
 #include <ATen/ops/empty.h>
-#include <ATen/ops/matmul.h>
 #include <ATen/ops/searchsorted.h>
 #include <ATen/ops/sort.h>
-#include <ATen/ops/zeros.h>
 #include <c10/core/DeviceGuard.h>
 #include <c10/core/impl/LocalDispatchKeySet.h>
 
@@ -24,157 +27,219 @@
 namespace supcore {
 
 constexpr int kOutside = -1;
-constexpr int kSliceChannels = 16;  // channels that one index treats
+// Consecutive indices that share the channels of a tap. With a pack each, they cover whole memory sectors of 32 bytes.
+constexpr int kLanes = 4;
+constexpr int kPackChannels = 4;  // the widest atomic addition takes four floats
 
-template <typename scalar>
-SUPCORE_INLINE scalar read(const scalar* plane, int corner) {
-  return corner == kOutside ? scalar(0) : plane[corner];
+// Adjacent channels that one instruction reads or writes.
+template <typename scalar, int width>
+struct alignas(sizeof(scalar) * width) Pack {
+  scalar values[width];
+};
+
+template <int width, typename scalar>
+SUPCORE_INLINE Pack<scalar, width> read(const scalar* address) {
+  return *reinterpret_cast<const Pack<scalar, width>*>(address);
 }
 
-template <typename scalar>
-SUPCORE_INLINE void accumulate(scalar* sum, scalar value) {
+// `image` points at a channel of the first pixel.
+template <int width, typename scalar>
+SUPCORE_INLINE Pack<scalar, width> read_corner(const scalar* image, int corner, int channels) {
+  if (corner == kOutside) return {};
+  return read<width>(image + corner * channels);
+}
+
+template <typename real, int width>
+SUPCORE_INLINE void accumulate(real* sums, const Pack<real, width>& terms) {
+  for (int c = 0; c < width; ++c) {
 #ifdef __CUDA_ARCH__
-  atomicAdd(sum, value);
+    atomicAdd(sums + c, terms.values[c]);
 #else
-  *sum += value;
+    sums[c] += terms.values[c];
 #endif
-}
-
-// The sample of one kernel tap at one output pixel. `offset` points at the offsets of the tap's group.
-template <typename scalar>
-SUPCORE_INLINE Sample<scalar> locate_tap(const Geometry& g, const scalar* offset, int tap, int pixel, int outside) {
-  const int row = pixel / g.columns, column = pixel % g.columns;
-  const int base_y = row * g.stride_y - g.padding_y + tap / g.kernel_width * g.dilation_y;
-  const int base_x = column * g.stride_x - g.padding_x + tap % g.kernel_width * g.dilation_x;
-  const scalar* shift = offset + static_cast<int64_t>(2 * tap) * g.pixels() + pixel;
-  return locate<scalar>(base_y + shift[0], base_x + shift[g.pixels()], g.height, g.width, outside);
-}
-
-// The tap of one offset group at one output pixel that an index of the kernels below stands for.
-struct TapIndex {
-  int pixel, tap, group, slice, image;
-
-  SUPCORE_INLINE TapIndex(const Geometry& g, int slices, int index) {
-    pixel = index % g.pixels(), index /= g.pixels();
-    tap = index % g.taps(), index /= g.taps();
-    group = index % g.offset_groups, index /= g.offset_groups;
-    slice = index % slices, image = index / slices;
   }
-  SUPCORE_INLINE int64_t row(const Geometry& g) const {  // of the mask, half the row of the offset
-    return (static_cast<int64_t>(image) * g.offset_groups + group) * g.taps() + tap;
+}
+
+#if defined(__CUDA_ARCH__) && __CUDA_ARCH__ >= 900 && CUDART_VERSION >= 12010
+// Since Hopper, a whole pack takes one atomic addition instead of four.
+SUPCORE_INLINE void accumulate(float* sums, const Pack<float, 4>& terms) {
+  const float4 vector = {terms.values[0], terms.values[1], terms.values[2], terms.values[3]};
+  atomicAdd(reinterpret_cast<float4*>(sums), vector);
+}
+#endif
+
+// Divides by a multiplication, because a GPU has no instruction for an integer division. Exact from 0 to 2^31 - 1.
+struct Divisor {
+  int value, shift = 31;
+  uint32_t multiplier;
+
+  explicit Divisor(int divisor) : value(divisor) {
+    while ((int64_t(1) << (shift - 31)) < divisor) ++shift;
+    multiplier = static_cast<uint32_t>((uint64_t(1) << shift) / divisor + 1);
+  }
+  SUPCORE_INLINE int divide(int number, int& remainder) const {
+    const int quotient = static_cast<int>((uint64_t(static_cast<uint32_t>(number)) * multiplier) >> shift);
+    remainder = number - quotient * value;
+    return quotient;
   }
 };
 
-template <typename scalar>
+// The tap of one offset group at one output pixel.
+struct TapIndex {
+  int group, tap, pixel, image;
+};
+
+// Offsets or masks as images×maps×pixels, read in the layout that they come in.
+template <typename real>
+struct StridedMaps {
+  const real* values = nullptr;
+  int64_t image_stride = 0, map_stride = 0, pixel_stride = 0;
+
+  explicit StridedMaps(const OptionalTensor& maps) {
+    if (!maps) return;
+    values = maps->const_data_ptr<real>();
+    image_stride = maps->stride(0), map_stride = maps->stride(1), pixel_stride = maps->stride(2);
+  }
+  SUPCORE_INLINE real operator()(const TapIndex& at, int map) const {
+    return values[at.image * image_stride + map * map_stride + at.pixel * pixel_stride];
+  }
+};
+
+template <typename real>
 struct Taps {
   Geometry g;
-  const scalar *offset, *mask;
+  StridedMaps<real> offset, mask;
+  Divisor offset_groups{g.offset_groups}, taps{g.taps()}, pixels{g.pixels()}, columns{g.columns};
+  Divisor kernel_width{g.kernel_width}, group_channels{g.channels_per_group()};
+  int offset_group_channels = g.channels_per_offset_group();
 
-  SUPCORE_INLINE Sample<scalar> sample(const TapIndex& at) const {
-    const scalar* group = offset + 2 * (at.row(g) - at.tap) * g.pixels();
-    return locate_tap(g, group, at.tap, at.pixel, kOutside);
+  Taps(const Geometry& geometry, const OptionalTensor& offsets, const OptionalTensor& masks)
+      : g(geometry), offset(offsets), mask(masks) {}
+
+  int64_t count() const { return static_cast<int64_t>(g.batch) * g.pixels() * g.taps() * g.offset_groups; }
+
+  // Taps are numbered in the order of the columns, so that neighboring threads touch neighboring memory.
+  SUPCORE_INLINE TapIndex find(int number) const {
+    TapIndex at;
+    number = offset_groups.divide(number, at.group);
+    number = taps.divide(number, at.tap);
+    at.image = pixels.divide(number, at.pixel);
+    return at;
   }
-  SUPCORE_INLINE scalar factor(const TapIndex& at) const {
-    return mask ? mask[at.row(g) * g.pixels() + at.pixel] : scalar(1);
+  SUPCORE_INLINE int map(const TapIndex& at) const { return at.group * g.taps() + at.tap; }  // of the mask
+  SUPCORE_INLINE int64_t row(const TapIndex& at) const {  // of a contiguous mask, half the row of such an offset
+    return static_cast<int64_t>(at.image) * g.offset_groups * g.taps() + map(at);
   }
-  SUPCORE_INLINE int slices() const { return (g.channels_per_offset_group() + kSliceChannels - 1) / kSliceChannels; }
-  // Channels of a slice as first and last, counted through all images.
-  SUPCORE_INLINE int64_t first_channel(const TapIndex& at) const {
-    return static_cast<int64_t>(at.image) * g.channels + at.group * g.channels_per_offset_group() +
-           at.slice * kSliceChannels;
+  SUPCORE_INLINE Sample<real> sample(const TapIndex& at) const {
+    int x, tap_x;
+    const int y = columns.divide(at.pixel, x), tap_y = kernel_width.divide(at.tap, tap_x);
+    const int base_y = y * g.stride_y - g.padding_y + tap_y * g.dilation_y;
+    const int base_x = x * g.stride_x - g.padding_x + tap_x * g.dilation_x;
+    const real shift_y = offset(at, 2 * map(at)), shift_x = offset(at, 2 * map(at) + 1);
+    return locate<real>(base_y + shift_y, base_x + shift_x, g.height, g.width, kOutside);
   }
-  SUPCORE_INLINE int channels(const TapIndex& at) const {
-    const int left = g.channels_per_offset_group() - at.slice * kSliceChannels;
-    return left < kSliceChannels ? left : kSliceChannels;
+  SUPCORE_INLINE real factor(const TapIndex& at) const { return mask.values ? mask(at, map(at)) : real(1); }
+  SUPCORE_INLINE int first_channel(const TapIndex& at) const { return at.group * offset_group_channels; }
+  SUPCORE_INLINE int end_channel(const TapIndex& at) const { return first_channel(at) + offset_group_channels; }
+  SUPCORE_INLINE int64_t image_start(const TapIndex& at) const {
+    return static_cast<int64_t>(at.image) * (g.area() * g.channels);
   }
-  SUPCORE_INLINE int64_t column(const TapIndex& at, int64_t channel) const {
-    return (channel * g.taps() + at.tap) * g.pixels() + at.pixel;
+  SUPCORE_INLINE int64_t column(const TapIndex& at, int channel) const {
+    int within;
+    const int group = group_channels.divide(channel, within);
+    const int64_t start = static_cast<int64_t>(at.image * g.pixels() + at.pixel) * (g.taps() * g.channels);
+    return start + ((group * g.taps() + at.tap) * group_channels.value + within);
   }
 };
 
-template <typename scalar>
-struct SampleColumns {  // one index: up to 16 channels of a tap
-  Taps<scalar> taps;
+template <typename scalar, int width>
+struct SampleColumns {  // one index: a lane of a tap
+  using real = at::opmath_type<scalar>;
+  Taps<real> taps;
   const scalar* input;
   scalar* columns;
 
   SUPCORE_INLINE void operator()(int index) const {
-    const Geometry& g = taps.g;
-    const TapIndex at(g, taps.slices(), index);
-    const Sample<scalar> sample = taps.sample(at);
-    scalar weights[4];
+    const TapIndex at = taps.find(index / kLanes);
+    const Sample<real> sample = taps.sample(at);
+    real weights[4];
     corner_weights(sample, taps.factor(at), weights);
-    const int64_t first = taps.first_channel(at);
-    const scalar* plane = input + first * g.area();
-    for (int c = 0; c < taps.channels(at); ++c, plane += g.area()) {
-      scalar value = 0;
-      for (int i = 0; i < 4; ++i) value += weights[i] * read(plane, sample.corner[i]);
-      columns[taps.column(at, first + c)] = value;
+    const scalar* image = input + taps.image_start(at);
+    const int first = taps.first_channel(at) + index % kLanes * width;
+    for (int channel = first; channel < taps.end_channel(at); channel += kLanes * width) {
+      Pack<scalar, width> corners[4], result;
+      for (int i = 0; i < 4; ++i) corners[i] = read_corner<width>(image + channel, sample.corner[i], taps.g.channels);
+      for (int c = 0; c < width; ++c) {
+        real value = 0;
+        for (int i = 0; i < 4; ++i) value += weights[i] * static_cast<real>(corners[i].values[c]);
+        result.values[c] = static_cast<scalar>(value);
+      }
+      *reinterpret_cast<Pack<scalar, width>*>(columns + taps.column(at, channel)) = result;
     }
   }
 };
 
-template <typename scalar>
-struct SamplingGradients {  // one index: a tap, all of its channels
-  Taps<scalar> taps;
+// The gradients that follow from that of the columns, which is the largest tensor and therefore read only once.
+// A gradient whose pointer is null is skipped. That of the input is summed in the order of arrival.
+template <typename scalar, int width>
+struct SamplingGradients {  // one index: a lane of a tap
+  using real = at::opmath_type<scalar>;
+  Taps<real> taps;
   const scalar *input, *grad_columns;
-  scalar *grad_offset, *grad_mask;
+  real *grad_input, *grad_offset, *grad_mask;
 
-  SUPCORE_INLINE void operator()(int index) const {
-    const Geometry& g = taps.g;
-    const TapIndex at(g, 1, index);
-    const Sample<scalar> sample = taps.sample(at);
-    const int64_t first = taps.first_channel(at);
-    const scalar* plane = input + first * g.area();
-    scalar dots[4] = {0, 0, 0, 0};
-    for (int c = 0; c < g.channels_per_offset_group(); ++c, plane += g.area()) {
-      const scalar grad = grad_columns[taps.column(at, first + c)];
-      for (int i = 0; i < 4; ++i) dots[i] += grad * read(plane, sample.corner[i]);
+  // Returns the share of this lane in the gradients of the offset and the mask.
+  SUPCORE_INLINE SampleGradient<real> operator()(int index) const {
+    const TapIndex at = taps.find(index / kLanes);
+    const Sample<real> sample = taps.sample(at);
+    const real factor = taps.factor(at);
+    real weights[4], dots[4] = {0, 0, 0, 0};
+    corner_weights(sample, factor, weights);
+    const int first = taps.first_channel(at) + index % kLanes * width;
+    for (int channel = first; channel < taps.end_channel(at); channel += kLanes * width) {
+      const int64_t start = taps.image_start(at) + channel;
+      const Pack<scalar, width> grad = read<width>(grad_columns + taps.column(at, channel));
+      if (grad_offset || grad_mask) {
+        Pack<scalar, width> corners[4];
+        for (int i = 0; i < 4; ++i) corners[i] = read_corner<width>(input + start, sample.corner[i], taps.g.channels);
+        for (int i = 0; i < 4; ++i)
+          for (int c = 0; c < width; ++c)
+            dots[i] += static_cast<real>(grad.values[c]) * static_cast<real>(corners[i].values[c]);
+      }
+      if (!grad_input) continue;
+      for (int i = 0; i < 4; ++i) {
+        if (sample.corner[i] == kOutside) continue;
+        Pack<real, width> terms;
+        for (int c = 0; c < width; ++c) terms.values[c] = weights[i] * static_cast<real>(grad.values[c]);
+        accumulate(grad_input + start + sample.corner[i] * taps.g.channels, terms);
+      }
     }
-    const SampleGradient<scalar> gradient = sample_gradient(sample, taps.factor(at), dots);
-    const int64_t row = at.row(g);
-    if (grad_mask) grad_mask[row * g.pixels() + at.pixel] = gradient.mask;
+    return sample_gradient(sample, factor, dots);
+  }
+
+  SUPCORE_INLINE void store(int index, const SampleGradient<real>& sum) const {
+    const TapIndex at = taps.find(index / kLanes);
+    const int64_t row = taps.row(at), pixels = taps.g.pixels();
+    if (grad_mask) grad_mask[row * pixels + at.pixel] = sum.mask;
     if (!grad_offset) return;
-    grad_offset[2 * row * g.pixels() + at.pixel] = gradient.y;
-    grad_offset[(2 * row + 1) * g.pixels() + at.pixel] = gradient.x;
+    grad_offset[2 * row * pixels + at.pixel] = sum.y;
+    grad_offset[(2 * row + 1) * pixels + at.pixel] = sum.x;
   }
 };
 
-template <typename scalar>
-struct ScatterInput {  // one index: up to 16 channels of a tap; sums in the order of arrival
-  Taps<scalar> taps;
-  const scalar* grad_columns;
-  scalar* grad_input;
-
-  SUPCORE_INLINE void operator()(int index) const {
-    const Geometry& g = taps.g;
-    const TapIndex at(g, taps.slices(), index);
-    const Sample<scalar> sample = taps.sample(at);
-    scalar weights[4];
-    corner_weights(sample, taps.factor(at), weights);
-    const int64_t first = taps.first_channel(at);
-    scalar* plane = grad_input + first * g.area();
-    for (int c = 0; c < taps.channels(at); ++c, plane += g.area()) {
-      const scalar grad = grad_columns[taps.column(at, first + c)];
-      for (int i = 0; i < 4; ++i)
-        if (sample.corner[i] != kOutside) accumulate(plane + sample.corner[i], weights[i] * grad);
-    }
-  }
-};
-
-template <typename scalar>
+template <typename real>
 struct ListCorners {  // one index: a tap; writes the pixels it touches, `area` for none, and with which weights
-  Taps<scalar> taps;
+  Taps<real> taps;
   int* pixels;
-  scalar* weights;
+  real* weights;
 
   SUPCORE_INLINE void operator()(int index) const {
-    const TapIndex at(taps.g, 1, index);
-    const Sample<scalar> sample = taps.sample(at);
-    scalar corners[4];
+    const TapIndex at = taps.find(index);
+    const Sample<real> sample = taps.sample(at);
+    real corners[4];
     corner_weights(sample, taps.factor(at), corners);
     for (int i = 0; i < 4; ++i) {
-      const int64_t entry = 4 * static_cast<int64_t>(index) + i;
+      const int64_t entry = 4 * (taps.row(at) * taps.g.pixels() + at.pixel) + i;
       pixels[entry] = sample.corner[i] == kOutside ? taps.g.area() : sample.corner[i];
       weights[entry] = corners[i];
     }
@@ -182,40 +247,42 @@ struct ListCorners {  // one index: a tap; writes the pixels it touches, `area` 
 };
 
 template <typename scalar>
-struct GatherInput {  // one index: a pixel of the input; sums the entries of a sorted list in their order
-  Geometry g;
+struct GatherInput {  // one index: a value of the input; sums the entries of a sorted list in their order
+  using real = at::opmath_type<scalar>;
+  Taps<real> taps;
   const int64_t *starts, *order;  // per image and offset group: area + 1 starts, 4·taps·pixels entries
-  const scalar *weights, *grad_columns;
-  scalar* grad_input;
+  const real* weights;
+  const scalar* grad_columns;
+  real* grad_input;
 
   SUPCORE_INLINE void operator()(int index) const {
-    const int pixel = index % g.area(), channel = index / g.area();
-    const int64_t list = channel / g.channels_per_offset_group(), entries = int64_t(4) * g.taps() * g.pixels();
+    const Geometry& g = taps.g;
+    const int channel = index % g.channels, pixel = index / g.channels % g.area();
+    TapIndex at;
+    at.image = index / g.channels / g.area();
+    at.group = channel / taps.offset_group_channels;
+    const int64_t list = at.image * g.offset_groups + at.group, entries = int64_t(4) * g.taps() * g.pixels();
     const int64_t* range = starts + list * (g.area() + 1) + pixel;
-    const scalar* grad = grad_columns + static_cast<int64_t>(channel) * g.taps() * g.pixels();
-    scalar sum = 0;
+    real sum = 0;
     for (int64_t i = range[0]; i < range[1]; ++i) {
       const int64_t entry = order[list * entries + i];
-      sum += weights[list * entries + entry] * grad[entry / 4];
+      at.tap = taps.pixels.divide(static_cast<int>(entry / 4), at.pixel);
+      sum += weights[list * entries + entry] * static_cast<real>(grad_columns[taps.column(at, channel)]);
     }
-    grad_input[static_cast<int64_t>(index)] = sum;
+    grad_input[index] = sum;
   }
 };
 
 // ---- passes ----------------------------------------------------------------------------------------------------------
 constexpr int64_t kMaxColumnBytes = int64_t(1) << 28;  // of one pass, unless a single image needs more
 
-// `Launch()(count, function)` calls function(index) for all indices below count.
+// `Launch::each(count, function)` calls function(index) for all indices below count. `Launch::sum_lanes` also adds the
+// results of each `kLanes` indices, in a fixed order, and calls function.store(first of these indices, sum).
 template <typename Launch>
 struct Passes {
-  template <typename Function>
-  static void launch(int64_t count, const Function& function) {
+  static int checked(int64_t count) {
     TORCH_CHECK(count < std::numeric_limits<int>::max(), "deform_conv2d: an image too large for 32-bit indices");
-    if (count > 0) Launch()(static_cast<int>(count), function);
-  }
-
-  static int64_t tap_count(const Geometry& g) {
-    return static_cast<int64_t>(g.batch) * g.offset_groups * g.taps() * g.pixels();
+    return static_cast<int>(count);
   }
 
   // body(first image, geometry of the images of one pass)
@@ -230,38 +297,90 @@ struct Passes {
     }
   }
 
-  static OptionalTensor narrowed(const OptionalTensor& tensor, int64_t first, int64_t count) {
-    return tensor ? OptionalTensor(tensor->narrow(0, first, count).contiguous()) : std::nullopt;
+  static OptionalTensor narrowed_maps(const OptionalTensor& tensor, int64_t first, int64_t count) {
+    return tensor ? OptionalTensor(tensor->narrow(0, first, count).flatten(2)) : std::nullopt;
   }
 
-  template <typename scalar>
-  static Taps<scalar> taps_of(const Geometry& g, const OptionalTensor& offset, const OptionalTensor& mask) {
-    return {g, offset->const_data_ptr<scalar>(), mask ? mask->const_data_ptr<scalar>() : nullptr};
+  // Of the output and the gradient of the input. derivatives.py states the same rule to the compiler.
+  static at::MemoryFormat result_format(const at::Tensor& input) {
+    const bool last = !input.is_contiguous() && input.is_contiguous(at::MemoryFormat::ChannelsLast);
+    return last ? at::MemoryFormat::ChannelsLast : at::MemoryFormat::Contiguous;
   }
 
-  template <typename scalar>
-  static at::Tensor sample(const Taps<scalar>& taps, const at::Tensor& input) {
-    const Geometry& g = taps.g;
-    at::Tensor columns = at::empty({g.batch, g.groups, g.channels_per_group() * g.taps(), g.pixels()}, input.options());
-    launch(tap_count(g) * taps.slices(), SampleColumns<scalar>{
-        taps, input.const_data_ptr<scalar>(), columns.mutable_data_ptr<scalar>()});
-    return columns;
+  static at::Tensor empty_channels_last(at::IntArrayRef sizes, const at::Tensor& like) {
+    return at::empty(sizes, like.options(), at::MemoryFormat::ChannelsLast);
   }
 
-  template <typename scalar>
-  static void gather_input(const Taps<scalar>& taps, const at::Tensor& grad_columns, at::Tensor& grad_input) {
+  // Converts a channels-last result to the dtype and the memory format of the input, in at most one copy.
+  static at::Tensor like_input(const at::Tensor& result, const at::Tensor& input) {
+    const at::MemoryFormat format = result_format(input);
+    if (format == at::MemoryFormat::ChannelsLast && result.scalar_type() == input.scalar_type()) return result;
+    return at::empty(result.sizes(), input.options(), format).copy_(result);
+  }
+
+  // A view groups×(images·pixels)×(channels/groups) of channels-last images.
+  static at::Tensor by_group(const Geometry& g, const at::Tensor& images) {
+    return images.permute({0, 2, 3, 1}).view({-1, g.groups, images.size(1) / g.groups}).transpose(0, 1);
+  }
+
+  // The weight as groups×(outputs/groups)×(taps·channels/groups), matching the columns.
+  static at::Tensor weight_matrices(const Geometry& g, const at::Tensor& weight) {
+    return weight.permute({0, 2, 3, 1}).reshape({g.groups, g.outputs / g.groups, g.taps() * g.channels_per_group()});
+  }
+
+  // Columns, viewed as groups×(images·pixels)×(taps·channels/groups).
+  static at::Tensor empty_columns(const Geometry& g, const at::Tensor& like) {
+    const int64_t rows = static_cast<int64_t>(g.batch) * g.pixels();
+    return at::empty({rows, g.groups, g.taps() * g.channels_per_group()}, like.options()).transpose(0, 1);
+  }
+
+  // A pack must not straddle two groups, and must be aligned, which a view into another tensor may not be.
+  static bool fits_packs(const Geometry& g, const at::Tensor& images) {
+    const auto address = reinterpret_cast<uintptr_t>(images.const_data_ptr());
+    const bool is_aligned = address % (kPackChannels * images.element_size()) == 0;
+    const bool divides = g.channels_per_group() % kPackChannels == 0 && g.channels_per_offset_group() % kPackChannels == 0;
+    return is_aligned && divides;
+  }
+
+  template <typename scalar, typename real>
+  static void sample(const Taps<real>& taps, const at::Tensor& images, const at::Tensor& columns) {
+    const int count = checked(taps.count() * kLanes);
+    const scalar* input = images.const_data_ptr<scalar>();
+    scalar* values = columns.mutable_data_ptr<scalar>();
+    if (fits_packs(taps.g, images))
+      Launch::each(count, SampleColumns<scalar, kPackChannels>{taps, input, values});
+    else
+      Launch::each(count, SampleColumns<scalar, 1>{taps, input, values});
+  }
+
+  template <typename scalar, typename real>
+  static void sampling_gradients(
+      const Taps<real>& taps, const at::Tensor& images, const at::Tensor& grad_columns, real* grad_input,
+      real* grad_offset, real* grad_mask) {
+    if (!grad_input && !grad_offset && !grad_mask) return;
+    const int count = checked(taps.count() * kLanes);
+    const scalar *input = images.const_data_ptr<scalar>(), *values = grad_columns.const_data_ptr<scalar>();
+    if (fits_packs(taps.g, images))
+      Launch::sum_lanes(
+          count, SamplingGradients<scalar, kPackChannels>{taps, input, values, grad_input, grad_offset, grad_mask});
+    else
+      Launch::sum_lanes(count, SamplingGradients<scalar, 1>{taps, input, values, grad_input, grad_offset, grad_mask});
+  }
+
+  template <typename scalar, typename real>
+  static void gather_input(const Taps<real>& taps, const at::Tensor& grad_columns, const at::Tensor& grad_input) {
     const Geometry& g = taps.g;
     const int64_t lists = static_cast<int64_t>(g.batch) * g.offset_groups;
     const at::Tensor pixels = at::empty({lists, int64_t(4) * g.taps() * g.pixels()}, grad_input.options().dtype(at::kInt));
     const at::Tensor weights = at::empty(pixels.sizes(), grad_input.options());
-    launch(tap_count(g), ListCorners<scalar>{
-        taps, pixels.mutable_data_ptr<int>(), weights.mutable_data_ptr<scalar>()});
+    Launch::each(checked(taps.count()), ListCorners<real>{
+        taps, pixels.mutable_data_ptr<int>(), weights.mutable_data_ptr<real>()});
     const auto [sorted, order] = at::sort(pixels, /*stable=*/true, /*dim=*/-1, /*descending=*/false);
     const at::Tensor wanted = at::arange(g.area() + 1, pixels.options()).expand({lists, -1}).contiguous();
     const at::Tensor starts = at::searchsorted(sorted, wanted);
-    launch(grad_input.numel(), GatherInput<scalar>{
-        g, starts.const_data_ptr<int64_t>(), order.const_data_ptr<int64_t>(), weights.const_data_ptr<scalar>(),
-        grad_columns.const_data_ptr<scalar>(), grad_input.mutable_data_ptr<scalar>()});
+    Launch::each(checked(grad_input.numel()), GatherInput<scalar>{
+        taps, starts.const_data_ptr<int64_t>(), order.const_data_ptr<int64_t>(), weights.const_data_ptr<real>(),
+        grad_columns.const_data_ptr<scalar>(), grad_input.mutable_data_ptr<real>()});
   }
 
   static at::Tensor forward(
@@ -270,18 +389,22 @@ struct Passes {
     const Geometry g = geometry_of(input, offset, weight, stride, padding, dilation);
     const c10::DeviceGuard own_device(input.device());
     const c10::impl::ExcludeDispatchKeyGuard no_autocast(c10::autocast_dispatch_keyset);
-    const at::Tensor matrices = weight.reshape({1, g.groups, g.outputs / g.groups, -1});
-    at::Tensor output = at::empty({g.batch, g.outputs, g.rows, g.columns}, input.options());
-    AT_DISPATCH_FLOATING_TYPES(input.scalar_type(), "deform_conv2d", [&] {
+    const at::Tensor matrices = weight_matrices(g, weight);
+    const at::Tensor output = empty_channels_last({g.batch, g.outputs, g.rows, g.columns}, input);
+    AT_DISPATCH_FLOATING_TYPES_AND(at::kBFloat16, input.scalar_type(), "deform_conv2d", [&] {
+      using real = at::opmath_type<scalar_t>;
       for_each_pass(g, sizeof(scalar_t), [&](int64_t first, const Geometry& part) {
-        const OptionalTensor offsets = narrowed(offset, first, part.batch), masks = narrowed(mask, first, part.batch);
-        const at::Tensor columns =
-            sample(taps_of<scalar_t>(part, offsets, masks), input.narrow(0, first, part.batch).contiguous());
-        output.narrow(0, first, part.batch).copy_(
-            at::matmul(matrices, columns).view({part.batch, g.outputs, g.rows, g.columns}));
+        const OptionalTensor offsets = narrowed_maps(offset, first, part.batch);
+        const OptionalTensor masks = narrowed_maps(mask, first, part.batch);
+        const at::Tensor images = input.narrow(0, first, part.batch).contiguous(at::MemoryFormat::ChannelsLast);
+        const at::Tensor columns = empty_columns(part, input);
+        sample<scalar_t>(Taps<real>(part, offsets, masks), images, columns);
+        at::Tensor results = by_group(g, output.narrow(0, first, part.batch));
+        at::bmm_out(results, columns, matrices.transpose(1, 2));
       });
     });
-    return bias ? output.add_(bias->view({1, -1, 1, 1})) : output;
+    if (bias) output.add_(bias->view({1, -1, 1, 1}));
+    return like_input(output, input);
   }
 
   static Gradients backward(
@@ -292,41 +415,44 @@ struct Passes {
     const Needs needs{asked[0], asked[1], asked[2], asked[3] && mask};
     const c10::DeviceGuard own_device(input.device());
     const c10::impl::ExcludeDispatchKeyGuard no_autocast(c10::autocast_dispatch_keyset);
-    const at::Tensor matrices = weight.reshape({1, g.groups, g.outputs / g.groups, -1});
-    const at::Tensor grads = grad.reshape({g.batch, g.groups, g.outputs / g.groups, g.pixels()});
-    const auto zeros = [&](bool needed, at::IntArrayRef sizes) {
-      return at::zeros(needed ? sizes : at::IntArrayRef({0}), input.options());
-    };
-    at::Tensor grad_input = zeros(needs.input, input.sizes()), grad_offset = zeros(needs.offset, offset.sizes());
-    at::Tensor grad_mask = zeros(needs.mask, needs.mask ? mask->sizes() : at::IntArrayRef({0}));
-    at::Tensor grad_weight = zeros(needs.weight, weight.sizes());
-    AT_DISPATCH_FLOATING_TYPES(input.scalar_type(), "deform_conv2d_backward", [&] {
+    const bool gathers = needs.input && at::globalContext().deterministicAlgorithms();
+    const at::Tensor matrices = weight_matrices(g, weight);
+    const auto absent = [](const at::Tensor& like) { return at::empty({0}, like.options()); };
+
+    // Sums have the dtype of the offsets, which is float32 at least. The other gradients are written, not added to.
+    const at::Tensor input_sums = needs.input ? empty_channels_last(input.sizes(), offset).zero_() : at::Tensor();
+    const at::Tensor weight_sums = needs.weight ? at::empty(matrices.sizes(), offset.options()).zero_() : at::Tensor();
+    const at::Tensor grad_offset = needs.offset ? at::empty(offset.sizes(), offset.options()) : absent(offset);
+    const at::Tensor grad_mask = needs.mask ? at::empty(mask->sizes(), offset.options()) : absent(offset);
+    AT_DISPATCH_FLOATING_TYPES_AND(at::kBFloat16, input.scalar_type(), "deform_conv2d_backward", [&] {
+      using real = at::opmath_type<scalar_t>;
       for_each_pass(g, sizeof(scalar_t), [&](int64_t first, const Geometry& part) {
-        const OptionalTensor offsets = narrowed(offset, first, part.batch), masks = narrowed(mask, first, part.batch);
-        const at::Tensor images = input.narrow(0, first, part.batch).contiguous();
-        const at::Tensor grad_part = grads.narrow(0, first, part.batch);
-        const Taps<scalar_t> taps = taps_of<scalar_t>(part, offsets, masks);
+        const OptionalTensor offsets = narrowed_maps(offset, first, part.batch);
+        const OptionalTensor masks = narrowed_maps(mask, first, part.batch);
+        const Taps<real> taps(part, offsets, masks);
+        const at::Tensor images = input.narrow(0, first, part.batch).contiguous(at::MemoryFormat::ChannelsLast);
+        const at::Tensor grads = by_group(g, grad.narrow(0, first, part.batch).contiguous(at::MemoryFormat::ChannelsLast));
         const auto pointer = [&](const at::Tensor& tensor, bool needed) {
-          return needed ? tensor.narrow(0, first, part.batch).mutable_data_ptr<scalar_t>() : nullptr;
+          return needed ? tensor.narrow(0, first, part.batch).mutable_data_ptr<real>() : nullptr;
         };
-        if (needs.weight)
-          grad_weight += at::matmul(grad_part, sample(taps, images).transpose(2, 3)).sum(0).view(weight.sizes());
+        at::Tensor columns = empty_columns(part, input);
+        if (needs.weight) {
+          sample<scalar_t>(taps, images, columns);
+          weight_sums.add_(at::bmm(grads.transpose(1, 2), columns));
+        }
         if (!needs.columns()) return;
-        const at::Tensor grad_columns = at::matmul(matrices.transpose(2, 3), grad_part).contiguous();
-        const scalar_t* values = grad_columns.const_data_ptr<scalar_t>();
-        if (needs.sampling())
-          launch(tap_count(part), SamplingGradients<scalar_t>{
-              taps, images.const_data_ptr<scalar_t>(), values, pointer(grad_offset, needs.offset),
-              pointer(grad_mask, needs.mask)});
-        if (!needs.input) return;
-        at::Tensor grad_images = grad_input.narrow(0, first, part.batch);
-        if (at::globalContext().deterministicAlgorithms())
-          gather_input(taps, grad_columns, grad_images);
-        else
-          launch(tap_count(part) * taps.slices(), ScatterInput<scalar_t>{
-              taps, values, grad_images.mutable_data_ptr<scalar_t>()});
+        at::bmm_out(columns, grads, matrices);  // from here on, their gradient
+        sampling_gradients<scalar_t, real>(
+            taps, images, columns, pointer(input_sums, needs.input && !gathers), pointer(grad_offset, needs.offset),
+            pointer(grad_mask, needs.mask));
+        if (gathers) gather_input<scalar_t>(taps, columns, input_sums.narrow(0, first, part.batch));
       });
     });
+
+    const at::Tensor grad_input = needs.input ? like_input(input_sums, input) : absent(input);
+    const at::Tensor grad_weight = needs.weight ? at::empty(weight.sizes(), weight.options()) : absent(weight);
+    if (needs.weight)
+      grad_weight.copy_(weight_sums.view({g.outputs, g.kernel_height, g.kernel_width, -1}).permute({0, 3, 1, 2}));
     return {grad_input, grad_offset, grad_weight, grad_mask};
   }
 };

@@ -7,8 +7,20 @@ namespace {
 
 struct Loop {
   template <typename Function>
-  void operator()(int count, const Function& function) const {
+  static void each(int count, const Function& function) {
     for (int index = count; index-- > 0;) function(index);  // from behind: no function may count on an order
+  }
+
+  template <typename Function>
+  static void sum_lanes(int count, const Function& function) {
+    for (int first = count - supcore::kLanes; first >= 0; first -= supcore::kLanes) {
+      supcore::SampleGradient<typename Function::real> sum{};
+      for (int lane = 0; lane < supcore::kLanes; ++lane) {
+        const auto share = function(first + lane);
+        sum.y += share.y, sum.x += share.x, sum.mask += share.mask;
+      }
+      function.store(first, sum);
+    }
   }
 };
 

@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 import torch
 import torchvision
+from torch._subclasses import FakeTensorMode
+from torch.utils._pytree import tree_leaves, tree_map_only
 
 from supcore.ops import deform_conv2d, extension
 from supcore.ops.compilation import build_folder
@@ -95,8 +97,9 @@ ODD = [
     Case(kernel=(3, 2), padding=(2, 0), groups=2, size=(5, 4), outputs=2),
     Case(channels=12, offset_groups=3, groups=2, outputs=4, size=(4, 5)),  # a weight group cuts an offset group
     Case(spread=50.0),
-    Case(channels=40, offset_groups=2, size=(19, 31), outputs=5),  # several slices of channels
+    Case(channels=40, offset_groups=2, size=(19, 31), outputs=5),  # a lane takes several packs
     Case(kernel=(1, 1), padding=0, batch=1, channels=1, outputs=1, size=(1, 1), spread=0.3),
+    Case(channels=24, offset_groups=3, groups=2, outputs=4, size=(4, 5)),  # groups that cut each other, in packs
 ]
 
 
@@ -180,7 +183,7 @@ def test_compiles_without_a_graph_break(convolve):
 
 def test_half_precision_and_autocast_compute_in_float32(convolve, monkeypatch):
     """On a CPU that does not multiply bfloat16."""
-    monkeypatch.setattr("supcore.ops.deform_conv._has_bfloat16", lambda: False)
+    monkeypatch.setattr("supcore.ops.deform_conv._has_bfloat16", lambda device: False)
     case = Case(offset_groups=2)
     x, *others = case.draw(torch.float32)
     half = x.detach().bfloat16().requires_grad_()
@@ -196,12 +199,13 @@ def test_half_precision_and_autocast_compute_in_float32(convolve, monkeypatch):
     assert torch.equal(convolve(*halves), convolve(*widened).bfloat16())
 
 
-@pytest.mark.parametrize("case", [*GRID, ODD[2]], ids=str)
-def test_a_cpu_multiplies_in_bfloat16_and_adds_in_float32(case, monkeypatch):
+@pytest.mark.parametrize("case", [*GRID, ODD[2], ODD[-1]], ids=str)
+def test_our_kernels_multiply_in_bfloat16_and_add_in_float32(operators, case, monkeypatch):
     """So results differ from those in float32 by less than a hundredth. Offsets and masks stay in float32."""
-    if extension.problem("cpp"):
-        pytest.skip(f"our kernels: {extension.problem('cpp')}")
-    monkeypatch.setattr("supcore.ops.deform_conv._has_bfloat16", lambda: True)
+    monkeypatch.setattr("supcore.ops.deform_conv._has_bfloat16", lambda device: True)
+    if operators is torch.ops.supcore_emulated:
+        monkeypatch.setattr("supcore.ops.deform_conv._use_backend", lambda device: "cuda")
+        monkeypatch.setattr(torch.ops.supcore, "deform_conv2d", operators.deform_conv2d)
     x, offset, weight, bias, *steps, mask = case.draw(torch.float32)
     half_x = x.detach().bfloat16().requires_grad_()
     half_weight = weight.detach().bfloat16().requires_grad_()
@@ -218,7 +222,19 @@ def test_a_cpu_multiplies_in_bfloat16_and_adds_in_float32(case, monkeypatch):
 
     half_bias = None if bias is None else bias.detach().bfloat16()
     arguments = (half_x.detach(), offset, half_weight.detach(), half_bias, *steps, mask)
-    torch.library.opcheck(torch.ops.supcore.deform_conv2d.default, arguments)
+    torch.library.opcheck(operators.deform_conv2d.default, arguments)
+
+
+def test_torchvision_computes_in_float32_under_autocast(monkeypatch):
+    """It has no kernels for bfloat16, even where the device has the instructions."""
+    monkeypatch.setattr("supcore.ops.deform_conv._has_bfloat16", lambda device: True)
+    monkeypatch.setattr("supcore.ops.deform_conv._use_backend", lambda device: "torchvision")
+    x, *others = Case(offset_groups=2).draw(torch.float32)
+    half = channels_last(x.bfloat16())
+    with torch.autocast("cpu", torch.bfloat16):
+        out, grad_x, *_ = run(deform_conv2d, (half, *others))
+    assert torch.equal(out, torchvision.ops.deform_conv2d(half.float(), *others).bfloat16())
+    assert grad_x.dtype == torch.bfloat16
 
 
 def channels_last(tensor):
@@ -231,6 +247,42 @@ def test_the_memory_format_does_not_matter(convolve, case):
     others = [channels_last(a) if isinstance(a, torch.Tensor) and a.dim() == 4 else a for a in arguments]
     assert not others[0].is_contiguous()
     for found, wanted in zip(run(convolve, others), run(convolve, arguments), strict=True):
+        torch.testing.assert_close(found, wanted)
+
+
+def assert_layouts_are_as_stated(operators, device, dtype, memory_format):
+    """Compare both operators with their fake functions, whose dtypes and strides compiled code relies on."""
+    x, offset, weight, bias, *steps, mask = Case(channels=8, offset_groups=2).draw(torch.float32, requires_grad=False)
+    x, weight = (tensor.to(device, dtype, memory_format=memory_format) for tensor in (x, weight))
+    offset, mask = (tensor.to(device, memory_format=memory_format) for tensor in (offset, mask))
+    arguments = (x, offset, weight, bias.to(device, dtype), *steps, mask)
+    out = operators.deform_conv2d(*arguments)
+    assert out.is_contiguous(memory_format=memory_format)
+
+    calls = [(operators.deform_conv2d, arguments)]
+    for needs in ([True, True, True, True], [True, False, False, False], [False, False, True, True]):
+        calls.append((operators.deform_conv2d_backward, (out, x, offset, weight, *steps, mask, needs)))
+    for operator, real_arguments in calls:
+        with FakeTensorMode() as mode:
+            stated = operator(*tree_map_only(torch.Tensor, mode.from_tensor, real_arguments))
+        for real, fake in zip(tree_leaves(operator(*real_arguments)), tree_leaves(stated), strict=True):
+            assert (real.dtype, real.shape, real.stride()) == (fake.dtype, fake.shape, fake.stride())
+
+
+@pytest.mark.parametrize("memory_format", [torch.contiguous_format, torch.channels_last], ids=str)
+@pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16], ids=str)
+def test_the_compiler_is_told_the_real_layouts(operators, dtype, memory_format):
+    assert_layouts_are_as_stated(operators, "cpu", dtype, memory_format)
+
+
+def test_views_into_other_tensors_give_the_same_results(convolve):
+    """Offsets and masks that are channels of one tensor, and an input that is not aligned for packs."""
+    arguments = Case(channels=8, offset_groups=2).draw()
+    x, offset, weight, bias, *steps, mask = arguments
+    offset_view, mask_view = channels_last(torch.cat((offset, mask), dim=1)).split([36, 18], dim=1)
+    shifted = x.new_empty(x.numel() + 1)[1:].view(2, 7, 9, 8).permute(0, 3, 1, 2).copy_(x)
+    views = (shifted, offset_view, weight, bias, *steps, mask_view)
+    for found, wanted in zip(run(convolve, views), run(convolve, arguments), strict=True):
         torch.testing.assert_close(found, wanted)
 
 
@@ -274,6 +326,14 @@ def test_the_deterministic_gradient_of_the_input_is_that_of_torchvision(convolve
     wanted = torch.autograd.grad(torchvision.ops.deform_conv2d(*arguments).sum(), arguments[0])
     found = torch.autograd.grad(convolve(*arguments).sum(), arguments[0])
     torch.testing.assert_close(found, wanted, rtol=1e-9, atol=1e-9)
+
+
+def test_the_deterministic_gradient_of_the_input_follows_bfloat16(operators, deterministic):
+    x, offset, weight, _, *steps, mask = ODD[-1].draw(torch.float32)
+    halves = (x.bfloat16(), offset, weight.bfloat16(), None, *steps, mask)
+    found = run(operators.deform_conv2d, halves)[1]
+    wanted = run(torchvision.ops.deform_conv2d, (x, offset, weight, None, *steps, mask))[1]
+    assert (found.float() - wanted).norm() < 0.01 * wanted.norm()
 
 
 @pytest.mark.parametrize(
