@@ -19,7 +19,7 @@ unexport PYTHONDONTWRITEBYTECODE
 export REAL_FRAMES WEIGHTS
 OWN_FILES = $(BIN)/python -m supcore.workflow.launch.own_files $@ "$$REAL_FRAMES" "$$WEIGHTS"
 
-.PHONY: demo real released paper studies smoke rehearsal quick test test-newest test-oldest test-all test-cpus bench check docs keys result-tables audit lock clean
+.PHONY: demo real released paper studies smoke rehearsal quick test test-newest test-oldest test-all test-cpus gpu-check bench check docs keys result-tables audit lock clean
 
 demo:
 	@echo "The demo attacks miniatures of the paper's three networks. It downloads no data, and takes 2 to 3 minutes on two cores."
@@ -78,6 +78,11 @@ test-newest test-oldest: test-%: $(VENV)-tools/ready
 # Run all tests, or a subset: make test-all PART="-m slow tests/docs"
 test-all: $(VENV)/ready
 	$(PYTEST) $(PART)
+
+# Test the installation on a GPU, and write a report to results/gpu-check/report.md. This takes a few minutes, and
+# downloads no data. GPU_CHECK="--part demo" runs only one part, and GPU_CHECK="--device cpu" rehearses without a GPU.
+gpu-check: $(VENV)/ready
+	@$(BIN)/python -m tests.gpu.check $(GPU_CHECK)
 
 # Measure the run time and memory use of the published networks, and how they scale. Keep the machine otherwise idle.
 # OWN="file.py:build --weights FILE" adds your network to the comparison with plain PyTorch.

@@ -31,3 +31,8 @@ body:
       placeholder: '{"git_commit": …, "versions": …}'
     validations:
       required: true
+  - type: textarea
+    id: gpu
+    attributes:
+      label: GPU check
+      description: If the problem occurs on a GPU, run `make gpu-check`, and paste `results/gpu-check/report.md`.
