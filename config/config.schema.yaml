@@ -28,7 +28,7 @@ properties:
     minimum: 0
     default: 0
   device:
-    description: Device on which networks run. With `cuda`, each job uses one GPU.
+    description: Device on which networks run.
     enum: [cpu, cuda]
     default: cpu
   threads:

@@ -394,6 +394,20 @@ class Invocation:
         if self.makes_results and self._workflow.local_exec and self.local_limit(resource) is None:
             self._workflow.register_resource(resource, limit)
 
+    def share_gpus(self, slots_per_gpu: int, slots_for: Callable[[int], int]) -> None:
+        """Schedule the GPU jobs of a local run by the resource ``gpu_slots``, so that small jobs share a GPU.
+
+        Call this method once Snakemake builds its job graph, after limiting the resource ``gpu``.
+
+        Args:
+            slots_per_gpu: the number of slots of a whole GPU, which a job receives unless it has ``gpu_mem_mb``.
+            slots_for: converts the resource ``gpu_mem_mb`` to a number of slots.
+        """
+        self.limit_locally("gpu_slots", slots_per_gpu * (self.local_limit("gpu") or 1))
+        for rule in self._workflow.rules:
+            if "gpu" in rule.resources and "gpu_slots" not in rule.resources:
+                _request_slots(rule, slots_per_gpu, slots_for)
+
     def steer(self, decide: _Decide) -> None:
         """Register a callback that decides which jobs run once the graph is built. Call this from an input function.
 
@@ -468,6 +482,24 @@ class Invocation:
         """Return the jobs that will run, in topological order."""
         dag = self._workflow.dag
         return [PlannedJob(job, dag) for job in chain(*dag.toposorted(set(dag.needrun_jobs())))]
+
+
+def _request_slots(rule: Any, slots_per_gpu: int, slots_for: Callable[[int], int]) -> None:
+    """Add the resource ``gpu_slots`` to a rule, and let its resource ``gpu`` count only whole GPUs."""
+    gpus = rule.resources["gpu"]
+    memory = rule.resources.get("gpu_mem_mb")
+
+    def slots(wildcards: Any, **job: Any) -> int:
+        count = gpus.evaluate(wildcards, **job).value or 0
+        job_mb = memory.evaluate(wildcards, **job).value
+        if count == 1 and job_mb and job["attempt"] == 1:
+            return slots_for(job_mb)
+        return slots_per_gpu * int(count)
+
+    rule.resources["gpu_slots"] = slots
+    if "gpu_mem_mb" in rule.resources:
+        rule.resources["gpu"] = lambda wildcards, **job: slots(wildcards, **job) // slots_per_gpu
+        rule.restart_times = max(rule.restart_times, 1)  # the estimate of the memory may be too low
 
 
 _Decide = Callable[[Sequence["PlannedJob"], Sequence["PlannedJob"]], Mapping["PlannedJob", bool]]

@@ -224,6 +224,26 @@ def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, tmp_path
     assert "add device=cuda to --config" in workspace.make(SUP, "--dry-run", "--config", "seed=1")
 
 
+@pytest.fixture
+def listed_gpu(tmp_path, monkeypatch):
+    """A stand-in for nvidia-smi lists a GPU with 24 GB, which PyTorch does not find."""
+    listing = 'case "$*" in *memory*) echo "24000, Default, [N/A]";; --list-gpus) echo "GPU 0: Card";; esac'
+    (tmp_path / "nvidia-smi").write_text(f"#!/bin/sh\n{listing}\n")
+    (tmp_path / "nvidia-smi").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "99")
+
+
+@pytest.mark.promise
+@pytest.mark.usefixtures("listed_gpu")
+def test_a_small_job_of_a_local_run_gets_one_slot_and_its_retry_the_whole_gpu(workspace):
+    options = ("--keep-going", "--resources", "gpu=2")
+    said = workspace.snakemake(SUP, *options, config=workspace.changed_config(device="cuda")).stdout
+    assert re.search(r"Provided resources: .*gpu_slots=\D*16\b", said)
+    attempts = re.findall(r"resources: .* gpu=(\d), .* gpu_slots=(\d)", said)
+    assert list(dict.fromkeys(attempts)) == [("0", "1"), ("1", "8")]
+
+
 @pytest.mark.promise
 def test_a_local_run_without_a_usable_gpu_stops_before_its_first_job(workspace, monkeypatch):
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")

@@ -169,6 +169,41 @@ def test_what_a_run_knows(folder):
     assert (folder.path / "given.txt").read_text().split() == ["2", "2"]
 
 
+SHARING = """
+from supcore.workflow.snakemake_internals import Invocation
+
+CALL = Invocation(workflow)
+
+def share(wildcards):
+    CALL.limit_locally("gpu", 1)
+    CALL.share_gpus(8, lambda megabytes: megabytes // 1000)
+    return []
+
+rule last:
+    input: share, "a.small", "b.small", "whole"
+
+# Each first attempt waits until the other has started, and then fails.
+rule small:
+    output: "{name}.small"
+    resources: gpu=1, gpu_mem_mb=lambda wc: 4000
+    shell:
+        "echo {resources.gpu} {resources.gpu_slots} >> {wildcards.name}; "
+        "timeout 60 sh -c 'until [ -e a -a -e b ]; do sleep 0.01; done' || echo alone >> {wildcards.name}; "
+        "[ {resources.gpu} = 1 ]; touch {output}"
+
+rule of_user:
+    output: "whole"
+    resources: gpu=1
+    shell: "echo {resources.gpu} {resources.gpu_slots} > whole"
+"""
+
+
+def test_small_jobs_share_a_gpu_and_are_retried_with_all_of_it(folder):
+    (folder.path / "Snakefile").write_text(SHARING)
+    folder.call()
+    assert [(folder.path / name).read_text() for name in ("a", "b", "whole")] == ["0 4\n1 8\n", "0 4\n1 8\n", "1 8\n"]
+
+
 def test_only_a_run_makes_results(finished):
     for looking in ("--dry-run", "--summary"):
         facts = finished.call(looking)

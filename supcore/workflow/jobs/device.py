@@ -10,7 +10,7 @@ from supcore.errors import SupError
 from supcore.networks.spec.architecture import Architecture
 from supcore.ops.convolution_kernels import convolution_backend, faster_precision
 from supcore.utils.runtime.device import driver_problem, fix_arithmetic, seed_everything, use_full_float32
-from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
+from supcore.workflow.jobs.gpu_slots import CONTEXT_MB, SLOTS, VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
@@ -30,7 +30,7 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     keep_freed_memory(of_any_size=snakemake.rule.endswith(_PREDICTING))
     # Each training process needs a GPU. `resources.gpu` is not used, because Snakemake may have lowered it.
     process_count = params.get("training", {}).get("processes", 1)
-    device = claim_device(settings["device"], process_count)
+    device = claim_device(settings["device"], process_count, running.gpu_slots)
 
     networks = params.get("networks") or [params.network]
     precision = networks[0]["precision"]
@@ -63,8 +63,8 @@ def processor() -> str:
     return f"{platform.machine()} {torch.backends.cpu.get_cpu_capability()}"
 
 
-def claim_device(name: str, gpus: int = 1) -> torch.device:
-    """Return the device ``cpu`` or ``cuda``. For ``cuda``, reserve ``gpus`` GPUs for this process.
+def claim_device(name: str, gpus: int = 1, slots: int = SLOTS) -> torch.device:
+    """Return the device ``cpu`` or ``cuda``. For ``cuda``, reserve ``slots`` slots on each of ``gpus`` GPUs.
 
     Raises:
         SupError: fewer than ``gpus`` GPUs are usable.
@@ -72,11 +72,15 @@ def claim_device(name: str, gpus: int = 1) -> torch.device:
     # If CUDA_VISIBLE_DEVICES is set, PyTorch must not count the GPUs. Counting can initialize CUDA, after which
     # changing the variable has no effect.
     if name == "cuda" and (VISIBLE in os.environ or torch.cuda.device_count()):
-        claim_gpus(gpus)
+        claim_gpus(gpus, slots)
     for index in range(gpus if name == "cuda" else 0):
         problem = driver_problem(index)
         if problem:
             raise SupError(f"config key device: is 'cuda', but {problem}")
     if name == "cuda" and not torch.cuda.is_available():
         raise SupError("config key device: is 'cuda', but PyTorch finds no GPU; use 'cpu'")
+    if name == "cuda" and slots < SLOTS:
+        # With this limit, a job that needs more than its estimate runs out of memory itself, instead of its neighbors.
+        total_mb = torch.cuda.get_device_properties(0).total_memory / 2**20
+        torch.cuda.set_per_process_memory_fraction(slots / SLOTS - CONTEXT_MB / total_mb)
     return torch.device(name)

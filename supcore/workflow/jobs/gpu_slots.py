@@ -1,7 +1,9 @@
 """Assign the GPUs of a machine to independent jobs.
 
-Snakemake limits the number of GPUs in use, but does not assign devices to jobs. Each job therefore locks one file per
-GPU, in a per-user folder, until it exits. The kernel releases the locks even if the process is killed.
+A GPU is divided into eight *slots*, each with an eighth of its memory. A small job uses a few slots of one GPU, and
+other jobs use whole GPUs. Snakemake limits the number of slots in use, but does not assign devices to jobs. Each job
+therefore locks one file per slot, in a per-user folder, until it exits. The kernel releases the locks even if the
+process is killed.
 """
 
 import logging
@@ -11,6 +13,7 @@ import subprocess
 import tempfile
 import time
 from contextlib import suppress
+from math import ceil
 from pathlib import Path
 from urllib.parse import quote
 
@@ -21,6 +24,8 @@ from supcore.errors import SupError
 logger = logging.getLogger(__name__)
 
 VISIBLE = "CUDA_VISIBLE_DEVICES"
+SLOTS = 8  # per GPU
+CONTEXT_MB = 1000  # the GPU memory of a process outside PyTorch's allocator
 POLL_SECONDS = 0.5
 # All jobs must use the same folder. Their TMPDIR may differ, so it is not used.
 PLACE = Path("/tmp")
@@ -28,8 +33,8 @@ PLACE = Path("/tmp")
 _claimed: list[FileLock] = []  # locked until this process ends
 
 
-def claim_gpus(count: int) -> list[str]:
-    """Wait until ``count`` GPUs are free, and restrict this process and its children to these GPUs.
+def claim_gpus(count: int, slots: int = SLOTS) -> list[str]:
+    """Wait until ``count`` GPUs have ``slots`` free slots each, and restrict this process and its children to them.
 
     Call this function before CUDA is initialized. If ``CUDA_VISIBLE_DEVICES`` is set, only the listed GPUs are used. If
     it lists exactly ``count``, they are taken without waiting, because a scheduler or the user chose them.
@@ -51,7 +56,7 @@ def claim_gpus(count: int) -> list[str]:
         source = "PyTorch sees" if visible is None else f"{VISIBLE}={visible} lists"
         raise SupError(f"GPUs needed: {count}, but {source} {len(cards)}; lower processes or make more GPUs visible")
     if visible is None or len(cards) > count:
-        cards = _lock(cards, count)
+        cards = _lock(cards, count, slots)
         os.environ[VISIBLE] = ",".join(cards)
     return cards
 
@@ -72,34 +77,64 @@ def has_gpu() -> bool:
     return names_card and _installed_gpus() > 0
 
 
+def shareable_mb() -> int | None:
+    """Return the free memory of the fullest visible GPU. Return None if it is unknown, or if a GPU cannot be shared."""
+    selection = [f"--id={os.environ[VISIBLE]}"] if VISIBLE in os.environ else []
+    query = "--query-gpu=memory.free,compute_mode,mig.mode.current"
+    sizes = []
+    for line in _nvidia_smi(*selection, query, "--format=csv,noheader,nounits"):
+        free, *modes = line.split(", ")
+        # An exclusive GPU admits only one process, and a partition (MIG instance) has less memory than its GPU.
+        if not free.isdecimal() or "Default" not in modes or "Enabled" in modes:
+            return None
+        sizes.append(int(free))
+    return min(sizes, default=None)
+
+
+def slots_for(job_mb: int, gpu_mb: int) -> int:
+    """Return the number of slots for a job that allocates ``job_mb`` on a GPU with ``gpu_mb`` of free memory.
+
+    Examples:
+        >>> slots_for(1500, 24_000), slots_for(8500, 24_000), slots_for(8500, 8000)
+        (1, 4, 8)
+    """
+    return min(SLOTS, ceil(SLOTS * (job_mb + CONTEXT_MB) / gpu_mb))
+
+
 def _installed_gpus() -> int:
+    return sum(line.startswith("GPU ") for line in _nvidia_smi("--list-gpus"))
+
+
+def _nvidia_smi(*options: str) -> list[str]:
+    """Return the lines that ``nvidia-smi`` prints, or [] if it is missing or fails."""
     try:
-        listed = subprocess.run(["nvidia-smi", "--list-gpus"], capture_output=True, text=True, check=True, timeout=60)
+        done = subprocess.run(["nvidia-smi", *options], capture_output=True, text=True, check=True, timeout=60)
     except OSError, subprocess.SubprocessError:
-        return 0
-    return sum(line.startswith("GPU ") for line in listed.stdout.splitlines())
+        return []
+    return done.stdout.splitlines()
 
 
-def _lock(cards: list[str], count: int) -> list[str]:
-    """Lock the first ``count`` GPUs that are free at the same time, waiting if necessary."""
+def _lock(cards: list[str], count: int, slots: int) -> list[str]:
+    """Lock ``slots`` slots on each of the ``count`` least occupied GPUs at the same time, waiting if necessary."""
     folder = _folder()
     # The names of GPU partitions (MIG instances) may contain slashes, so they are quoted.
     locks = {}
     for card, name in _identities(cards).items():
-        locks[card] = FileLock(folder / f"card {quote(name, safe='')}")
+        locks[card] = [FileLock(folder / f"card {quote(name, safe='')} slot {slot}") for slot in range(SLOTS)]
 
     waits = False
     while True:
-        with FileLock(folder / "all"):  # otherwise two processes could each hold half of the GPUs that they need
-            locked = [card for card, lock in locks.items() if _try_to_lock(lock)]
-            is_enough = len(locked) >= count
-            kept = locked[:count] if is_enough else []
-            for card in locked:
-                if card not in kept:
-                    locks[card].release()
+        with FileLock(folder / "all"):  # otherwise two processes could each hold half of the slots that they need
+            free = {card: list(filter(_try_to_lock, locks[card])) for card in locks}
+            chosen = sorted(free, key=lambda card: -len(free[card]))[:count]
+            is_enough = sum(len(free[card]) >= slots for card in chosen) == count
+            for card, held in free.items():
+                kept = slots if is_enough and card in chosen else 0
+                _claimed.extend(held[:kept])
+                for lock in held[kept:]:
+                    lock.release()
         if is_enough:
-            _claimed.extend(locks[card] for card in kept)
-            return kept
+            return chosen
         if not waits:
             logger.info("waiting for %d free GPU(s) among %s", count, ",".join(cards))
             waits = True
@@ -115,12 +150,8 @@ def _try_to_lock(lock: FileLock) -> bool:
 
 def _identities(cards: list[str]) -> dict[str, str]:
     """Map each GPU to an identifier that is the same in all jobs: its UUID, if ``nvidia-smi`` lists the GPU."""
-    command = ["nvidia-smi", "--query-gpu=index,uuid", "--format=csv,noheader"]
-    try:
-        listed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
-    except OSError, subprocess.SubprocessError:
-        return {card: card for card in cards}
-    uuid_of_number = dict(line.split(", ", 1) for line in listed.splitlines() if ", " in line)
+    listed = _nvidia_smi("--query-gpu=index,uuid", "--format=csv,noheader")
+    uuid_of_number = dict(line.split(", ", 1) for line in listed if ", " in line)
 
     identities = {}
     for card in cards:

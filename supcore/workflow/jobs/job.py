@@ -20,7 +20,8 @@ from supcore.utils.files import checked_writes, read_json, remove_leftovers
 from supcore.utils.runtime.provenance import USED_BACKENDS, write_provenance
 from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.fingerprints.job import Making
-from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
+from supcore.workflow.jobs.gpu_slots import SLOTS
+from supcore.workflow.jobs.job_errors import FULL_GPU, explain_error, lasting_error, note_lasting_error
 from supcore.workflow.jobs.job_log import check_newest, name_job_in_terminal, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
 from supcore.workflow.jobs.missing_gradients import explain_and_note
@@ -37,11 +38,13 @@ class Job:
         log: the log of the rule.
         device: a description of the job's device, for the provenance record.
         settings: additional entries for the provenance record.
+        gpu_slots: the number of slots that the job may use on each of its GPUs.
     """
 
     log: logging.Logger
     device: dict[str, Any] | None = None
     settings: dict[str, Any] = field(default_factory=dict)
+    gpu_slots: int = SLOTS
     _making: Making | None = field(default=None, init=False, repr=False)
 
     def warn(self, warning: str) -> None:
@@ -107,7 +110,7 @@ def job(snakemake: Any) -> Iterator[Job]:
 
     # Training sends this check to its worker processes. A `partial` can be pickled, but a nested function cannot.
     check = partial(check_newest, log_file, opened)
-    running = Job(log)
+    running = Job(log, gpu_slots=min(resources.get("gpu_slots") or SLOTS, SLOTS))
     started = time.perf_counter()
     provenance = known_provenance(snakemake)
     # Inputs that only delay the job are omitted from its provenance.
@@ -118,7 +121,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     lock: AbstractContextManager[None] = nullcontext()
     if checkpoint:
         # A waiting job blocks its GPU, so the waiting time is limited.
-        minutes = MINUTES_WITH_GPU if resources.get("gpu") else None
+        minutes = MINUTES_WITH_GPU if resources.get("gpu") or resources.get("gpu_slots") else None
         lock = lock_job(checkpoint, minutes=minutes)
     try:
         with lock, entered_by("configuration"):
@@ -158,6 +161,8 @@ def job(snakemake: Any) -> Iterator[Job]:
             explanation = explain_and_note(snakemake, error)
         if explanation is None:
             log.exception("unexpected failure in rule %s", snakemake.rule)
+        elif explanation.startswith(FULL_GPU) and running.gpu_slots < SLOTS:
+            log.error("error: the job needs more than its share of the GPU's memory; its retry uses the whole GPU")
         else:
             log.error("error: %s", explanation)
             note_lasting_error(log_file, explanation)

@@ -16,7 +16,7 @@ from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, re
 from supcore.workflow.checks.gpu import gpu_problem
 from supcore.workflow.checks.selection_leakage import selection_conflicts, training_conflicts
 from supcore.workflow.fingerprints.planner import Planner
-from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
+from supcore.workflow.jobs.gpu_slots import SLOTS, count_gpus, has_gpu, shareable_mb, slots_for
 from supcore.workflow.kinds.evaluations import FORGOTTEN
 from supcore.workflow.launch.console import JobConsole
 from supcore.workflow.launch.job_order import CleanFirst
@@ -74,6 +74,7 @@ class Preparation:
             )
         if self._uses_gpus:
             self._call.limit_locally("gpu", 1)
+            self._share_gpus()
         self._call.apply_site_partitions()
         if self._call.options.deletes_outputs:
             self._delete_cells()
@@ -120,6 +121,14 @@ class Preparation:
             self._fetching.fetch_released_files(jobs)
             self._refuse_missing_frames(jobs, of_fetched=True)
             self._tell_of_duration(jobs)
+
+    def _share_gpus(self) -> None:
+        """Let small jobs of a local run share a GPU, if its memory is known. On a cluster, jobs request whole GPUs."""
+        if not self._call.makes_results or self._call.local_limit("gpu") is None:
+            return
+        gpu_mb = shareable_mb()
+        if gpu_mb:
+            self._call.share_gpus(SLOTS, lambda job_mb: slots_for(job_mb, gpu_mb))
 
     def _refuse_missing_frames(self, jobs: Sequence[PlannedJob], *, of_fetched: bool) -> None:
         """Stop if a dataset lacks pairs. With ``--keep-going``, only warn."""

@@ -6,4 +6,5 @@ Start with ``plan``. It obtains the list of SUPs from ``sup_sources``, and the t
 - ``students`` and ``stand_ins`` identify the distilled networks.
 - ``configured_files`` locates and hashes the files that a configuration refers to.
 - ``cost`` estimates GPU hours, ``duration`` estimates the run time on a CPU, and ``priorities`` orders the jobs.
+- ``gpu_memory`` estimates how much of a GPU a job needs.
 """

@@ -1,6 +1,7 @@
-"""Jobs on one machine get GPUs of their own. The environment names the cards; none is needed."""
+"""Jobs on one machine get GPUs, or slots of a GPU, of their own. The environment names the cards; none is needed."""
 
 import os
+import select
 import shutil
 import subprocess
 import sys
@@ -11,13 +12,13 @@ import pytest
 
 from supcore.errors import SupError
 from supcore.workflow.jobs import gpu_slots
-from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
+from supcore.workflow.jobs.gpu_slots import SLOTS, VISIBLE, claim_gpus, shareable_mb
 
 JOB = """
 import multiprocessing, os, sys
 from supcore.workflow.jobs.gpu_slots import claim_gpus
 count = int(sys.argv[1])
-print(*claim_gpus(count), flush=True)
+print(*claim_gpus(count, int(sys.argv[2])), flush=True)
 assert os.environ["CUDA_VISIBLE_DEVICES"].count(",") == count - 1
 worker = multiprocessing.get_context("fork").Process(target=len, args=("",))  # as data loaders start them
 worker.start()
@@ -35,9 +36,9 @@ def start():
     """
     jobs, own = [], f"test-{uuid4()}"
 
-    def start(count, cards, slurm="", **environment):
+    def start(count, cards, slurm="", slots=SLOTS, **environment):
         variables = {**os.environ, "SLURM_JOB_ID": own + slurm, VISIBLE: cards, **environment}
-        command = [sys.executable, "-c", JOB, str(count)]
+        command = [sys.executable, "-c", JOB, str(count), str(slots)]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
         jobs.append(subprocess.Popen(command, env=variables, text=True, **pipes))
         return jobs[-1]
@@ -75,6 +76,35 @@ def test_a_job_waits_until_enough_cards_are_free_at_once(start):
     one.kill()
     assert sorted(cards_of(training)) == sorted({"0", "1", "2"} - set(second))
     assert first != second
+
+
+def test_small_jobs_spread_over_the_cards_and_then_share_them(start):
+    first = start(1, "0,1", slots=2)
+    assert cards_of(first) == ["0"]
+    assert cards_of(start(1, "0,1", slots=4)) == ["1"]
+    large = start(1, "0,1")
+    assert cards_of(start(1, "0,1", slots=6)) == ["0"]
+    assert cards_of(start(1, "0,1", slots=4)) == ["1"]
+    assert not select.select([large.stdout], [], [], 0)[0], "it waits for a whole card"
+
+
+@pytest.mark.parametrize(
+    ("listed", "megabytes"),
+    [
+        ("80000, Default, Disabled\n24000, Default, [N/A]", 24000),
+        ("80000, Exclusive_Process, Disabled", None),
+        ("80000, Default, Enabled", None),
+        ("[N/A], Default, [N/A]", None),
+        ("", None),
+    ],
+)
+def test_only_cards_with_known_memory_that_admit_several_processes_are_shared(monkeypatch, tmp_path, listed, megabytes):
+    program = tmp_path / "nvidia-smi"
+    program.write_text(f"#!/bin/sh\n[ $1 = --id=2,3 ] && printf '{listed}'\n")
+    program.chmod(0o700)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv(VISIBLE, "2,3")
+    assert shareable_mb() == megabytes
 
 
 def test_the_number_and_the_uuid_of_a_card_exclude_each_other(start, tmp_path):

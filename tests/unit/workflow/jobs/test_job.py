@@ -30,7 +30,7 @@ from supcore.workflow.jobs.tables import note_backends, warn_of_precisions
 
 
 # ---- a job runs once -------------------------------------------------------------------------------------------------
-def run_job(folder, params, attempt):
+def run_job(folder, params, attempt, too_few_slots=None):
     """Run a job that makes a file and a folder; returns whether it did, or ended because the results were there."""
     os.chdir(folder)
     snakemake = SimpleNamespace(
@@ -41,10 +41,12 @@ def run_job(folder, params, attempt):
         wildcards={},
         log=["log"],
         config={"mode": "corrected"},
-        resources={"attempt": attempt},
+        resources={"attempt": attempt, "gpu_slots": too_few_slots},
     )
     try:
         with job(snakemake):
+            if too_few_slots:
+                the_gpu_runs_out_of_memory()
             Path("made").write_text("made")
             Path("folder").mkdir(exist_ok=True)
             return True
@@ -82,11 +84,11 @@ def test_the_jobs_of_a_run_show_each_warning_once(tmp_path, monkeypatch, variabl
     assert list(map(_is_no_repeated_warning, records)) == [True, False, False, True]
 
 
-def job_runs(folder, attempt=1, **changed_params):
+def job_runs(folder, attempt=1, too_few_slots=None, **changed_params):
     """:func:`run_job` in a process of its own, because a job may end its process."""
     params = {"size": [1, 2], "checkpoint": "job.pt"} | changed_params
     with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
-        return process.submit(run_job, folder, params, attempt).result()
+        return process.submit(run_job, folder, params, attempt, too_few_slots).result()
 
 
 @pytest.fixture(scope="module")
@@ -222,6 +224,14 @@ def test_missing_memory_is_one_line_with_the_remedy(use_too_much):
         use_too_much()
     remedy = "lower the batch or the image_size, or raise resources.mem_mb"
     assert re.fullmatch(rf"out of memory \(.+\); {re.escape(remedy)}", explain_error(caught.value))
+
+
+def test_a_job_that_exceeds_its_share_of_a_gpu_is_tried_again(folder):
+    (folder / "made").unlink()
+    with pytest.raises(SystemExit):
+        job_runs(folder, too_few_slots=1)
+    assert "its retry uses the whole GPU" in (folder / "log").read_text()
+    assert job_runs(folder, attempt=2)
 
 
 def test_a_job_on_a_full_gpu_is_not_tried_again(folder):
