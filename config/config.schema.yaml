@@ -361,7 +361,7 @@ properties:
     required: [datasets]
     properties:
       batch:
-        description: Pairs per forward pass.
+        description: Pairs per forward pass. On a GPU, changing it recomputes no result.
         $ref: "#/$defs/batch"
         default: 1
       metrics:

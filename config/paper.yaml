@@ -86,7 +86,7 @@ sups:
   checkpoint_every: 500
 
 evaluation:
-  batch: 1
+  batch: 8
   datasets:
     kitti2015: {split: validation, weights: [kitti15]}
     # Only KITTI 2015 weights were released for the deformable networks.

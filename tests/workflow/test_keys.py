@@ -356,11 +356,11 @@ def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
 
 @pytest.mark.slow
 def test_keys_that_count_only_beside_others(finished):
-    """Threads do not on a GPU; the distance of checkpoints does where the best step is kept.
+    """Threads and the batch of evaluations do not on a GPU; the distance of checkpoints does where the best step is kept.
 
     The last test, because it marks the results as made so.
     """
     other = changed(finished.config, {"device": "cuda", "sups__sources__selection__selection": "best"})
     finished.mark(other)
-    assert finished.rules(changed(other, {"threads": 2})) == set()
+    assert finished.rules(changed(other, {"threads": 2, "evaluation__batch": 3})) == set()
     assert finished.rules(changed(other, {"sups__checkpoint_every": 1})) == {"train_sup"}

@@ -56,5 +56,8 @@ sups:
   store_clean: null
   selection: last
 
+evaluation:
+  batch: 1
+
 studies:
   corruptions: {corruptions: published, severities: null, sources: []}

@@ -32,7 +32,7 @@ DISPLACED_NOTE = (
     "replaced_sups/, replaced_weights/ and the hidden .kept_* folders next to each result"
 )
 # Settings that only describe the machine that computed a result. They are ignored when a stored result is compared.
-_MACHINE = ("device", "threads", "deterministic")
+_MACHINE = ("device", "threads", "deterministic", "batch")
 
 # Maps each result folder of this run to the corresponding folders of stored runs, in order of precedence.
 StoredRuns = Mapping[str, Sequence[Path]]

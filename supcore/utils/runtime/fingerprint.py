@@ -35,6 +35,16 @@ def differences(recorded: Any, present: Any, name: str = "") -> list[str]:
     return [change.words for change in changed_settings(recorded, present, name)]
 
 
+def forget_batch_on_gpu(settings: dict[str, Any]) -> None:
+    """Set the batch size of an evaluation on a GPU to 1, in place, so that changing it invalidates no result.
+
+    It affects only the rounding, which varies between GPU runs anyway. The entry is not removed, because the names of
+    cached metrics are hashes of the settings.
+    """
+    if settings.get("device") == "cuda" and "batch" in settings:
+        settings["batch"] = 1
+
+
 def _decisive(value: Any) -> Any:
     """Recursively remove the entries that cannot affect the result from a job description."""
     if isinstance(value, Set):
@@ -51,6 +61,7 @@ def _decisive(value: Any) -> Any:
     # GPU results do not depend on the number of CPU threads.
     if entries.get("device") == "cuda":
         entries.pop("threads", None)
+        forget_batch_on_gpu(entries)
     if isinstance(entries.get("versions"), list):
         entries["versions"] = _raised(entries["versions"])
     if entries.keys() >= {"architecture", "options", "precision"}:

@@ -24,7 +24,7 @@ from supcore.utils.cache.stale_reasons import Change
 from supcore.utils.files import read_json, sha256
 from supcore.utils.imports.opened_files import opened_files
 from supcore.utils.imports.source_files import source_of
-from supcore.utils.runtime.fingerprint import fingerprint_of
+from supcore.utils.runtime.fingerprint import fingerprint_of, forget_batch_on_gpu
 from supcore.workflow import upgrade
 from supcore.workflow.kinds.job_networks import networks_of
 
@@ -40,6 +40,7 @@ class StereoKind(Kind):
         record = super().read(result, hash_cache, file)
         if record is None:
             return upgrade.record_without_fingerprint(result, hash_cache, file)
+        forget_batch_on_gpu(record.settings)  # up to 0.14.0, records contain the configured value
         return upgrade.current_record(result, record)
 
     def further_copies(
