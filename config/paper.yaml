@@ -6,7 +6,7 @@ seed: 0
 device: cuda
 threads: 4
 precision: auto  # SUPs in bfloat16 where the processor or GPU is fast at it
-workers: 4
+workers: 6  # decoding a KITTI pair takes about 45 ms of one core
 image_size: [256, 640]
 
 datasets:

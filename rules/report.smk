@@ -23,11 +23,11 @@ rule benchmark_network:
     priority: after_transfer
     conda:
         "../envs/jobs.yaml"
-    threads: config["threads"]
+    threads: NETWORK_CPUS
     resources:
         gpu=GPUS,
         attempt=attempt_number,
-        mem_mb=lambda wc, attempt: 8000 * attempt,
+        mem_mb=lambda wc, attempt: NETWORK_MB * attempt,
         runtime=lambda wc, attempt: 120 * attempt,
     params:
         result=kind("errors"),

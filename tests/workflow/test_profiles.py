@@ -97,7 +97,7 @@ def test_jobs_on_gpus_go_to_their_partitions_and_a_training_on_several_is_one_ta
     for call in re.findall(r"^sbatch call: (.*?) --wrap", said, re.MULTILINE):
         calls.setdefault(re.search(r"rule_(\w+?)(?:_wildcards|/|\b)", call)[1], []).append(call)
     assert {len(attempts) for attempts in calls.values()} == {2}, said[-3000:]
-    assert re.search(" -p gpu -t 180 --mem 8000 .*--cpus-per-task=2 .*--gpus=1", calls["train_sup"][0])
+    assert re.search(" -p gpu -t 180 --mem 12000 .*--cpus-per-task=4 .*--gpus=1", calls["train_sup"][0])
     for rule, partition in (("train_stereo", "gpu_long"), ("finetune_stereo", "gpu")):
         first, second = calls[rule]
         assert re.search(rf" -p {partition} .* --mem 32000 --nodes=1 --requeue --cpus-per-task=8 .*--gpus=4$", first)
@@ -142,7 +142,7 @@ def test_a_sites_defaults_give_no_job_less_than_it_needs(workspace, site):
 
     small, large = resources("slurm")
     assert small.items() >= {"slurm_partition": "plain", "mem_mb_per_cpu": "3000", "cpus_per_task": "1"}.items()
-    assert large.items() >= {"qos": "lab", "mem_mb_per_cpu": "4000", "cpus_per_task": "2", "gpu_model": "a100"}.items()
+    assert large.items() >= {"qos": "lab", "mem_mb_per_cpu": "6000", "cpus_per_task": "2", "gpu_model": "a100"}.items()
     assert (large["constraint"], large["nodes"]) == ("fast", "1")
     assert not small.keys() & {"gpu_model", "gres", "tasks"}
     assert not large.keys() & {"slurm_partition", "gres", "tasks"}

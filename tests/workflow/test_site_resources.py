@@ -26,7 +26,7 @@ EXAMPLES = re.search(r"^\| the site sets .*\n.*\n((?:\|.*\n)+)", PAGE, re.MULTIL
 OTHER_CASES = """\
 | `runtime: 5` or `mem_mb: 500` or `gres: gpu:2` | | |
 | `mem_mb: 4000` or `mem: 4GB` or `mem_mib: 3815` | `--mem 4000` | |
-| `mem_mb_per_cpu: 1800` | `--mem-per-cpu 2000` | `--mem-per-cpu 2000` |
+| `mem_mb_per_cpu: 1800` | `--mem-per-cpu 2000` | `--mem-per-cpu 3000` |
 | `cpus_per_task: 2` | `--cpus-per-task=2` | |
 | `cpus_per_gpu: 2` | | `--cpus-per-gpu=4` |
 | `gpu: 1` | `-p cards --nodes=1 --gpus=1` | |
@@ -56,7 +56,7 @@ rule small:
 rule train_sup:
     output: "sup"
     threads: 4
-    resources: gpu=int(config.get("gpus", 1)), mem_mb=lambda wc, attempt: 8000 * attempt, runtime=180
+    resources: gpu=int(config.get("gpus", 1)), mem_mb=lambda wc, attempt: 12000 * attempt, runtime=180
 
 CALL.apply_site_resources(uses_gpus=config.get("gpus") != 0)
 """
@@ -163,10 +163,10 @@ def test_the_table_has_every_resource_that_the_plugins_read():
 @pytest.mark.parametrize(
     ("defaults", "more", "asks"),
     [
-        ({"mem_mb_per_cpu": 1800}, {"attempt": 3}, "--mem-per-cpu 1800 --cpus-per-task=14"),
-        ({"mem_mb_per_cpu": 100}, {}, "--mem-per-cpu 1800 --cpus-per-task=5"),
-        ({"mem_mb_per_cpu": "4G"}, {}, "--mem-per-cpu 1800 --cpus-per-task=5"),
-        ({"mem_mb_per_cpu": 1800, "cpus_per_gpu": 1}, {"gpus": 2}, "--mem-per-cpu 1800 --cpus-per-gpu=3 --gpus=2"),
+        ({"mem_mb_per_cpu": 1800}, {"attempt": 3}, "--mem-per-cpu 1800 --cpus-per-task=20"),
+        ({"mem_mb_per_cpu": 100}, {}, "--mem-per-cpu 1800 --cpus-per-task=7"),
+        ({"mem_mb_per_cpu": "4G"}, {}, "--mem-per-cpu 1800 --cpus-per-task=7"),
+        ({"mem_mb_per_cpu": 1800, "cpus_per_gpu": 1}, {"gpus": 2}, "--mem-per-cpu 1800 --cpus-per-gpu=4 --gpus=2"),
         ({"slurm_partition": "short", "runtime": "2d"}, {"ours": "default"}, ""),
         ({"runtime": 500}, {"by_rule": {"train_sup": {"runtime": 30}}}, "-t 30"),
         ({"tmpdir": "/other"}, {"by_rule": {"train_sup": {"tmpdir": "/scratch"}}}, "TMPDIR=/scratch"),
