@@ -85,9 +85,13 @@ gpu-check: $(VENV)/ready
 	@$(BIN)/python -m tests.gpu.check $(GPU_CHECK)
 
 # Measure the run time and memory use of the published networks, and how they scale. Keep the machine otherwise idle.
+# If there is a GPU, it is timed first, which takes long because every network is compiled.
 # OWN="file.py:build --weights FILE" adds your network to the comparison with plain PyTorch.
 PEERS = $(BIN)/python tests/benchmarks/peers.py --threads $$threads
 bench: $(VENV)/ready
+	if $(BIN)/python -c 'import sys, torch; sys.exit(not torch.cuda.is_available())'; then \
+		$(BIN)/python -m tests.benchmarks.gpu --output results/gpu_times.csv; \
+	fi
 	$(BIN)/python tests/benchmarks/networks.py --threads $$(getconf _NPROCESSORS_ONLN) --precision auto \
 		--networks psmnet psmnet_deform25 deeppruner aanet anynet rtstereonet nvtiny nvresnet2d raft_small $(BENCH)
 	for threads in 1 2; do \

@@ -362,9 +362,10 @@ properties:
     required: [datasets]
     properties:
       batch:
-        description: Pairs per forward pass. On a GPU, changing it recomputes no result.
+        description: >-
+          Pairs per forward pass; by default 1 on a CPU, and as many as suit the network on a GPU. On a GPU, changing it
+          recomputes no result.
         $ref: "#/$defs/batch"
-        default: 1
       metrics:
         description: Metrics in addition to D1 and EPE. `bad1` is the percentage of errors above 1 px.
         type: array

@@ -117,7 +117,8 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor, counted: Tenso
     passes = Passes.of(network)
 
     def mean_disparity(index: int, views: Tensor) -> Tensor:
-        disparity = passes.output(*views.unbind(1), torch.Generator().manual_seed(0), finest_only=True).disparity
+        generator = torch.Generator().manual_seed(0)
+        disparity = passes.output(views[:, 0], views[:, 1], generator, finest_only=True).disparity
         return (disparity if counted is None else disparity * counted[index]).mean()
 
     pairs = torch.stack((left, right), dim=1)

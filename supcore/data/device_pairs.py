@@ -8,7 +8,7 @@ import torch
 from supcore.data.dataset import StereoDataset, StereoPair, load, load_batches, stack_pairs
 
 MOST_WORKERS = 8
-MEMORY_SHARE = 1 / 16  # of a GPU's memory; the rest is left to the passes, and to other jobs on the same GPU
+MEMORY_SHARE = 1 / 16  # of the GPU memory that the process may use; the rest is left to the passes
 _BYTES_WITHOUT_CUDA = 2**30
 
 
@@ -40,7 +40,7 @@ class DevicePairs:
             yield stack_pairs([self._on_device(index, next(loaded)) for index in batch])
 
     def _on_device(self, index: int, pair: StereoPair) -> StereoPair:
-        pair = pair.to(self._device)
+        pair = self._kept.get(index) or pair.to(self._device)
         # A part of a larger dataset is not worth keeping: most attacks see each of its pairs only once.
         if len(self._pairs) * pair.nbytes <= room_for_pairs(self._device):
             self._kept[index] = pair
@@ -51,7 +51,8 @@ def room_for_pairs(device: torch.device) -> int:
     """Return the number of bytes that a cache of pairs may occupy on a device."""
     if device.type != "cuda":
         return _BYTES_WITHOUT_CUDA
-    return int(MEMORY_SHARE * torch.cuda.get_device_properties(device).total_memory)
+    allowed = torch.cuda.get_per_process_memory_fraction(device.index)  # less than 1 for a job that shares the GPU
+    return int(MEMORY_SHARE * allowed * torch.cuda.get_device_properties(device).total_memory)
 
 
 def workers_for(pairs: StereoDataset | Sequence[StereoPair], device: torch.device, workers: int) -> int:

@@ -96,7 +96,7 @@ def prepared(name: str, options: argparse.Namespace) -> list[dict]:
     compiles = options.device != "cpu" and (name == "psmnet" or not options.check)
 
     rows = []
-    for task in ("clip step",) if name in OF_PAPER else ("step", "clip step", "prediction"):
+    for task in ("clip step", "prediction") if name in OF_PAPER else ("step", "clip step", "prediction"):
         row = {"network": name, "task": task, "pairs": pairs, "height": height, "width": width}
         row["plain_ms"] = warmed(plain_work(network, task, left, right, clean), 2)
         row["supcore_ms"] = warmed(our_work(network, task, left, right, clean, is_long=False))

@@ -3,10 +3,11 @@
 import sys
 from dataclasses import replace
 
+import pandas as pd
 import pytest
 import torch
 
-from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, make_sup
+from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, UniversalAttack, make_sup
 from supcore.attack.options import SupOptions
 from supcore.attack.stripe.resumable_search import search_stripes
 from supcore.attack.sup.optimization import optimize_sup
@@ -14,9 +15,12 @@ from supcore.attack.sup.step_rules import clip_to_median
 from supcore.benchmark import benchmark, pool
 from supcore.corruptions import corrupt
 from supcore.data import AugmentationOptions
+from supcore.data.device_pairs import DevicePairs
+from supcore.errors import NotFiniteError
 from supcore.evaluation.conditions import Condition, universal
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
+from supcore.metrics import end_point_error
 from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
@@ -115,6 +119,66 @@ def test_gradients_are_clipped_as_on_the_cpu(zeros):
     gradient = torch.tensor([3.0, -9, 1, 20, -2, 7, 0.5, -40])
     gradient[:zeros] = 0
     assert clip_to_median(gradient.to(DEVICE), 1.5).cpu().equal(clip_to_median(gradient, 1.5))
+
+
+def test_steps_do_not_wait_for_the_device(network, images):
+    views = [view.to(DEVICE) for view in images]
+    attack = UniversalAttack(network, zero_sup().to(DEVICE), 1e-3, torch.Generator())
+    attack.step(*views)
+    COUNTS.clear()
+    for _ in range(10):
+        attack.step(*views)
+    assert COUNTS["synchronizations"] == 0
+    assert 0 <= attack.clipped_fraction < 1
+
+
+def test_an_evaluation_takes_batches_of_equal_sizes_and_gives_the_errors_of_the_cpu(make_pairs):
+    pairs = [*make_pairs(7), *make_pairs(2, size=(32, 48))]
+    conditions = [Condition("sup", perturb=universal(StereoPerturbation.random_signs((16, 16), (32, 64), 0.02, None)))]
+    network = Cramped().eval()
+    expected = evaluate(Target(network, pairs, clean_predictions=True), conditions)
+    sizes = []
+    passes = Passes.of(network.to(DEVICE))
+    passes.on_pass = lambda count, _: sizes.append(count)
+    COUNTS.clear()
+    found = evaluate(Target(network, pairs, clean_predictions=True), conditions)
+    pd.testing.assert_frame_equal(found, expected, atol=0.1)
+    assert sizes == [3, 3, 1, 3, 3, 1, 2, 2]  # seven pairs do not fit
+
+
+def test_a_loss_that_is_not_finite_ends_an_optimization_before_its_checkpoint(network, pairs, tmp_path):
+    loss = network.loss
+    factors = iter([1, 1, torch.nan, 1])
+    network.loss = lambda *maps: next(factors) * loss(*maps)
+    sup = zero_sup()
+    with pytest.raises(NotFiniteError, match="is nan at step 3"):
+        optimize_sup(network, sup, pairs, pairs, SupOptions(1e-3, steps=4, batch=1), checkpoint=tmp_path / "unfinished")
+    assert sup.cpu().left.isfinite().all()
+    assert not (tmp_path / "unfinished").exists()
+
+
+@pytest.mark.parametrize(("room", "uploads"), [(2**30, 8), (1, 16)])
+def test_pairs_stay_on_the_device_if_they_fit(pairs, room, uploads, monkeypatch):
+    monkeypatch.setattr("supcore.data.device_pairs._BYTES_WITHOUT_CUDA", room)
+    COUNTS.clear()
+    first, second = DevicePairs(pairs, DEVICE).batches([[0, 1], [1, 0]])
+    assert COUNTS["uploads"] == uploads  # a pair has four tensors
+    assert second.left.dtype == torch.uint8
+    assert first.left.cpu().equal(second.left.cpu().flip(0))
+    assert second.left[0].cpu().equal(pairs[1].left)
+
+
+def test_a_stochastic_network_treats_the_pairs_of_a_batch_as_single_ones_on_the_cpu():
+    network = untrained("deeppruner").eval()
+    left, right = (torch.cat((view, view.flip(2))) for view in random_pair(*sides("deeppruner", 64, 64)))
+    expected = [
+        Passes(network).predict(*views, torch.Generator().manual_seed(1))
+        for views in zip(left.split(1), right.split(1), strict=True)
+    ]
+    on_device = [maps.to(DEVICE) for maps in (left, right, torch.cat(expected))]
+    passes = Passes(network.to(DEVICE))
+    same, other = (passes.errors(*on_device, [end_point_error], seed=seed).cpu().max() for seed in (1, 2))
+    assert same < 0.1 * other
 
 
 class Cramped(Toy):

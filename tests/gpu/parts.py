@@ -129,8 +129,7 @@ def tests(device, processes):
 
 
 def demo(device, processes):
-    # By default, one job at a time uses a GPU. The demo's jobs are small, and spend most of their time starting.
-    options = ["--config", f"device={device}", "--cores", str(processes), "--resources", f"gpu={processes}"]
+    options = ["--config", f"device={device}", "--cores", str(processes)]
     subprocess.run([sys.executable, "-m", "supcore", "run", "results/tables/transfer.csv", *options], check=True)
 
     # Every job that ran a network must have done so on the device.

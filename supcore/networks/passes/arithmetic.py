@@ -52,8 +52,8 @@ def arithmetic(network: StereoNetwork, exact: bool) -> Iterator[None]:
         yield
         return
     precision = pass_precision(network, exact)
-    if not exact:
-        USED_BACKENDS["precision"] = precision
+    if precision != precision_of(network):
+        USED_BACKENDS["search_precision"] = precision
     with restoring_torch_settings():
         use_full_float32()  # matrix products interpolate disparities, for which 10 bits are too few
         if precision != "float32":

@@ -107,8 +107,8 @@ class Replays:
         """Count a pass, and return its graph after capturing or compiling it if that is due."""
         is_deterministic = torch.are_deterministic_algorithms_enabled()
         precision = pass_precision(forward.network, forward.exact)
-        key = (forward.maps, precision, torch.is_grad_enabled(), is_deterministic, inputs[0].shape, inputs[0].dtype)
-        key += (len(inputs),)
+        of_inputs = (inputs[0].shape, inputs[0].dtype, len(inputs))
+        key = (forward.maps, precision, torch.is_grad_enabled(), is_deterministic, *of_inputs)
         self._counts[key] += 1
         has_room = len(self._graphs) < MOST_GRAPHS and self._shortages < MOST_SHORTAGES
         if key not in self._graphs and self._counts[key] > PLAIN_PASSES and has_room:

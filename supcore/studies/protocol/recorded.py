@@ -59,7 +59,8 @@ def recorded_facts(
             provenance = read_json(file.with_suffix(".json"))
             if provenance.get("settings", {}).get("convergence") == "growing":
                 growing.append([source, size, epsilon, int(seed)])
-            precisions.setdefault(provenance["device"]["precision"], set()).add(source)
+            precision = provenance["device"].get("search_precision") or provenance["device"]["precision"]
+            precisions.setdefault(precision, set()).add(source)
         if methods[source].get("second_start"):
             starts.append(
                 {"source": source, "size": size, "epsilon": epsilon, "seed": int(seed), "start": _start(file)}

@@ -74,7 +74,8 @@ class RunningAttack:
 
         def loss_of(own_step: Tensor, *_: Tensor) -> Tensor:
             change = (epsilons * (signs + own_step)).to(views.device)
-            disparities = passes.output(*(views + change).clamp(0, 1).unbind(1), finest_only=True).disparity
+            left, right = (views + change).clamp(0, 1).unbind(1)
+            disparities = passes.output(left, right, finest_only=True).disparity
             errors = torch.stack([smooth_errors(*crop) for crop in zip(disparities, truth, sides, strict=True)])
             return (errors * (truth > 0)).sum()
 

@@ -68,7 +68,7 @@ def _predict(
 ) -> None:
     logger.info("%s: predicting %d clean pairs, once for all SUPs", file, len(pairs))
     network = load_network(origin["network"], weights, device)
-    predict_clean(Target(network, pairs, file, batch=config["evaluation"]["batch"], workers=config["workers"]))
+    predict_clean(Target(network, pairs, file, batch=config["evaluation"].get("batch"), workers=config["workers"]))
     write_json(_origin_file(file), origin)
 
 

@@ -65,11 +65,11 @@ def _with_predictions(target: Target, clean_errors: str) -> Target:
 def target_options(snakemake: Any) -> dict[str, Any]:
     """Return the batch size, the number of data loader workers and the metrics of an evaluation.
 
-    The number of workers does not affect results, so it is read from the configuration instead of the rule's params.
+    The first two are read from the configuration: the rule's params omit the workers, and state a batch in any case.
     """
     settings = snakemake.params.settings
     return {
-        "batch": settings["batch"],
+        "batch": snakemake.config["evaluation"].get("batch"),
         "workers": snakemake.config["workers"],
         "metrics": settings["metrics"],
     }

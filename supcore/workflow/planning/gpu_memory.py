@@ -16,6 +16,7 @@ _PIXELS = 256 * 640
 # PSMNet's MB for one pair of this size. The values are doubled, because a CUDA graph has a separate memory pool.
 _PREDICTION_MB = 2 * 600
 _GRADIENT_MB = 2 * 2000
+_USUAL_BATCH = 8  # what the library chooses for PSMNet at this size
 _PAIRS_MB = 500  # for the pairs that stay on the GPU
 # An optimization keeps a GPU busy by itself if its work exceeds that of PSMNet on this many pairs of `_PIXELS`.
 _LONG_WORK = 5000
@@ -26,7 +27,8 @@ _PAIRS_OF_PASS = 47_890
 def evaluation_mb(plan: Plan, dataset: str, networks: Iterable[str], *, has_gradients: bool = False) -> int | None:
     """Return the MB of a job that evaluates networks on a dataset."""
     per_pair = _GRADIENT_MB if has_gradients else _PREDICTION_MB
-    return _scaled(plan, networks, plan.image_size(dataset), per_pair * plan.config["evaluation"]["batch"])
+    batch = plan.config["evaluation"].get("batch", _USUAL_BATCH)
+    return _scaled(plan, networks, plan.image_size(dataset), per_pair * batch)
 
 
 def sup_mb(plan: Plan, wildcards: Mapping[str, str]) -> int | None:
