@@ -66,12 +66,12 @@ class StereoPair:
         is_batch = left.dim() == 4
         return (left, right) if is_batch else (left[None], right[None])
 
-    def to(self, device: torch.device | str) -> StereoPair:
+    def _to(self, device: torch.device | str) -> StereoPair:
         """Return the pair on ``device``, with unchanged dtypes."""
         return StereoPair(*(upload(part, device) for part in vars(self).values()))
 
     @property
-    def nbytes(self) -> int:
+    def _nbytes(self) -> int:
         """The size of all four tensors in bytes."""
         return sum(part.nbytes for part in vars(self).values())
 

@@ -40,9 +40,9 @@ class DevicePairs:
             yield stack_pairs([self._on_device(index, next(loaded)) for index in batch])
 
     def _on_device(self, index: int, pair: StereoPair) -> StereoPair:
-        pair = self._kept.get(index) or pair.to(self._device)
+        pair = self._kept.get(index) or pair._to(self._device)
         # A part of a larger dataset is not worth keeping: most attacks see each of its pairs only once.
-        if len(self._pairs) * pair.nbytes <= room_for_pairs(self._device):
+        if len(self._pairs) * pair._nbytes <= room_for_pairs(self._device):
             self._kept[index] = pair
         return pair
 

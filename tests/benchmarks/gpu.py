@@ -127,12 +127,18 @@ def our_work(network, task: str, left, right, clean, *, is_long: bool) -> Work:
     passes = Passes.of(network)
     passes.expect(10**9 if is_long else 0)
     if task == "prediction":
-        return partial(passes.predict, left, right)
+        return in_round(partial(passes.predict, left, right), passes)
     sup = StereoPerturbation((TILE, TILE), left.shape[2:], EPSILON).to(left.device)
     if task == "clip step":
         network.precision = "auto"
     attack = UniversalAttack(network, sup, ALPHA if task == "clip step" else None, torch.Generator().manual_seed(0))
-    return partial(attack.step, left, right, clean=[clean])
+    return in_round(partial(attack.step, left, right, clean=[clean]), passes)
+
+
+def in_round(work: Work, passes: Passes) -> Work:
+    """Freeze the network once for a series of calls, as an optimization and an evaluation do."""
+    work.surroundings = lambda: passes
+    return work
 
 
 def plain_work(network, task: str, left, right, clean, compiled=lambda function: function) -> Work:

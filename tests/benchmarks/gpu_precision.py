@@ -27,7 +27,7 @@ def main() -> None:
     parser.add_argument("--cache")
     parser.add_argument("--device", default="cuda")
     parser.add_argument("--epsilons", nargs="+", type=float, default=[0.02, 0.005])
-    parser.add_argument("--seeds", type=int, default=3)
+    parser.add_argument("--seeds", nargs="+", type=int, default=[0, 1, 2])
     parser.add_argument("--steps", type=int, default=144)
     options = parser.parse_args()
 
@@ -36,7 +36,7 @@ def main() -> None:
     network = accelerate(guard(network) if options.guard else network)
     name = f"guarded-{options.network}" if options.guard else options.network
     print("network,weights,epsilon,seed,precision,seconds,clean_d1,d1")
-    for seed, epsilon, passes in itertools.product(range(options.seeds), options.epsilons, ("auto", "plain")):
+    for seed, epsilon, passes in itertools.product(options.seeds, options.epsilons, ("auto", "plain")):
         os.environ[VARIABLE] = passes
         begin = time.perf_counter()
         sup = make_sup(network, training, epsilon, steps=options.steps, crop_size=(256, 320), seed=seed, progress=False)

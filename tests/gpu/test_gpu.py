@@ -11,7 +11,9 @@ import torchvision
 
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, UniversalAttack
 from supcore.networks import NETWORKS, load_pretrained
+from supcore.networks.guard.check import check
 from supcore.ops import deform_conv2d
+from supcore.ops.allocation import CHANNELS_LAST
 from supcore.ops.toolchain import missing_tool
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.device import fix_arithmetic
@@ -156,9 +158,25 @@ def test_results_in_float64_equal_those_on_the_cpu(gpu, views, name):
     left, right = views.double()
     target = network.predict(left, right) + 1
     expected = outcome(network, left, right, target)
-    found = outcome(network.to(gpu), left.to(gpu), right.to(gpu), target.to(gpu))
-    for value, wanted in zip(found, expected, strict=True):
-        torch.testing.assert_close(value, wanted, rtol=0, atol=1e-8 * float(wanted.abs().max()))
+    network.to(gpu)
+    for _ in ("as built", "channels last, as in a search"):
+        found = outcome(network, left.to(gpu), right.to(gpu), target.to(gpu))
+        for value, wanted in zip(found, expected, strict=True):
+            torch.testing.assert_close(value, wanted, rtol=0, atol=1e-8 * float(wanted.abs().max()))
+        for weight in network.parameters():
+            weight.data = weight.data.to(memory_format=CHANNELS_LAST.get(weight.dim(), torch.preserve_format))
+
+
+def test_the_gradients_of_the_guards_check_equal_those_on_the_cpu(gpu, scenes):
+    left, right, truth = (value.float() for value in scenes)
+    noise = torch.randn(2, *truth.shape, generator=torch.Generator().manual_seed(0))
+    results = []
+    for device in ("cpu", gpu):
+        maps = (left, right, truth + 2 * noise[0], truth + 0.1 * noise[1])
+        inputs = [each.to(device, copy=True, memory_format=torch.channels_last).requires_grad_() for each in maps]
+        results.append(torch.autograd.grad(check(*inputs).kept.mean(), inputs))
+    for expected, found in zip(*results, strict=True):
+        assert (found.cpu() - expected).abs().mean() < 0.01 * expected.abs().mean()
 
 
 @pytest.mark.parametrize("name", sorted(name for name in NETWORKS if not untrained(name).takes_generator))

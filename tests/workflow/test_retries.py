@@ -12,13 +12,14 @@ from examples.own_network import TinyCorrelation, TinyCorrelationOptions as Fail
 class Failing(TinyCorrelation):
     def estimate(self, left, right, **options):
         with open("predictions", "a") as file:
-            file.write("x")
+            file.write(str(len(left)))
         raise {error}
 """
 
 
 @pytest.mark.parametrize(
-    ("error", "predictions"), [('torch.OutOfMemoryError("CUDA out of memory.")', 1), ('OSError("unreachable")', 2)]
+    ("error", "predictions"),
+    [('torch.OutOfMemoryError("CUDA out of memory.")', "31"), ('OSError("unreachable")', "33")],
 )
 def test_on_one_machine_a_full_gpu_ends_a_job(workspace, error, predictions):
     (workspace.folder / "failing.py").write_text(NETWORK.format(error=error))
@@ -31,6 +32,7 @@ def test_on_one_machine_a_full_gpu_ends_a_job(workspace, error, predictions):
     ended = workspace.snakemake(target, "--retries", "1", config=config)
     assert ended.returncode == 1
     assert ended.stdout.count("Trying to restart job") == 1
-    assert len(workspace.read("predictions")) == predictions
+    # The batch sizes: a lack of memory halves the batch but is not retried, unlike another error.
+    assert workspace.read("predictions").decode() == predictions
     log = workspace.read("logs/evaluate_clean/synthetic_driving/own/random.log").decode()
-    assert ("lower evaluation.batch or image_size" in log) == (predictions == 1)
+    assert ("lower evaluation.batch or image_size" in log) == ("OutOfMemory" in error)

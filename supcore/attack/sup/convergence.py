@@ -25,7 +25,7 @@ from supcore.attack.sup.error_ascent import EITHER, FARTHER, LONGEST_STEP, NEARE
 from supcore.attack.sup.reference_pairs import Pairs, ReferencePairs, usable_pairs
 from supcore.networks import StereoNetwork
 from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
-from supcore.networks.passes import Passes
+from supcore.networks.passes import Passes, frozen
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.seeding import derived_seed
 
@@ -144,7 +144,8 @@ class Continuation:
         while (convergence := self._reason_to_end()) is None:
             start, length = cast(tuple[str, int], self._next_round())
             ascent = ErrorAscent(self._attacked_by(start, length), self._training, self._batch, crop_size)
-            self._take_round(ascent, start, length, report)
+            with frozen(*ascent.networks):
+                self._take_round(ascent, start, length, report)
         return Continued(**state["best"], steps=state["steps"], convergence=convergence)
 
     def _begin(self) -> None:

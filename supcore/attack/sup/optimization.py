@@ -104,7 +104,8 @@ def optimize_sup(
 
     # Run the optimization steps to produce the candidates.
     is_multistart = options.step_rule == "multistart"
-    candidates = Multistart(run).optimize() if is_multistart else _optimize_one_start(run)
+    with frozen(*run.networks):
+        candidates = Multistart(run).optimize() if is_multistart else _optimize_one_start(run)
     _check_any_gradient(run)
 
     # Select the candidate with the highest score. In a tie, the first candidate is kept.

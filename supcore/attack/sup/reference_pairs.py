@@ -78,7 +78,7 @@ class ReferencePairs:
     def _read(self, index: int) -> tuple[StereoPair, Tensor]:
         pair = self._padded(index)
         has_truth = valid_pixels(pair.disparity).any()
-        pair = pair.to(self._device)
+        pair = pair._to(self._device)
         maps = [pair.disparity[None]] * len(self._networks)
         if not has_truth:
             views = pair.views(self._device)
@@ -86,7 +86,7 @@ class ReferencePairs:
         references = torch.cat(maps, dim=1)
         if self._cached_bytes < room_for_pairs(self._device):
             self._cached[index] = pair, references
-            self._cached_bytes += references.nbytes + pair.nbytes
+            self._cached_bytes += references.nbytes + pair._nbytes
         return pair, references
 
     def error(self, sup: StereoPerturbation) -> float:

@@ -1,4 +1,4 @@
-"""Helpers for tensor memory formats, which affect the speed of convolutions but not their results."""
+"""Helpers for tensor memory formats, which affect the speed of convolutions."""
 
 import torch
 from torch import Tensor, nn
@@ -24,6 +24,12 @@ def memory_format(tensor: Tensor, dimensions: int | None = None) -> torch.memory
 def planes_format(layer: nn.Conv3d) -> torch.memory_format:
     """Return the memory format for N×C×H×W slices of a 3-D convolution's output."""
     return torch.channels_last if getattr(layer, "is_accelerated", False) else memory_format(layer.weight, 4)
+
+
+def for_padded_pooling(maps: Tensor) -> Tensor:
+    """Return N×C×H×W maps for ``avg_pool2d`` with padding, whose channels-last gradient is wrong on a GPU."""
+    # With one channel, `contiguous` would keep strides that PyTorch takes for channels-last.
+    return maps.clone(memory_format=torch.contiguous_format) if maps.is_cuda else maps
 
 
 def concatenated(first: Tensor, *others: Tensor) -> Tensor:

@@ -7,6 +7,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.networks.base import StereoNetwork
+from supcore.networks.fast.channels_last import for_padded_pooling
 from supcore.networks.layers.regression import expected_disparity
 from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 
@@ -55,7 +56,7 @@ def window_means(bands: Sequence[Tensor], window: int) -> Iterator[Tensor]:
         yield from bands
         return
     if len(bands) == 1:
-        yield F.avg_pool2d(bands[0], window, 1, radius, count_include_pad=False)
+        yield F.avg_pool2d(for_padded_pooling(bands[0]), window, 1, radius, count_include_pad=False)
         return
 
     for number, band in enumerate(bands):

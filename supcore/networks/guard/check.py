@@ -13,6 +13,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from supcore.networks.fast.channels_last import for_padded_pooling
 from supcore.networks.layers.warping import sample_at_disparity
 
 CELL = 8  # px; the side of the cells in which the views are compared
@@ -131,5 +132,5 @@ def _in_cells(maps: Tensor) -> Tensor:
 
 def _box(maps: Tensor, height: int, width: int) -> Tensor:
     """Average over windows with odd sides, which are cut off at the border."""
-    maps = F.avg_pool2d(maps, (1, width), 1, (0, width // 2), count_include_pad=False)
-    return F.avg_pool2d(maps, (height, 1), 1, (height // 2, 0), count_include_pad=False)
+    maps = F.avg_pool2d(for_padded_pooling(maps), (1, width), 1, (0, width // 2), count_include_pad=False)
+    return F.avg_pool2d(for_padded_pooling(maps), (height, 1), 1, (height // 2, 0), count_include_pad=False)

@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.utils.checkpoint import checkpoint
 
 from supcore.networks.base import StereoNetwork
-from supcore.networks.fast.channels_last import concatenated, memory_format
+from supcore.networks.fast.channels_last import concatenated, for_padded_pooling, memory_format
 from supcore.networks.fast.fusion import RELU, fused
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 from supcore.networks.layers.context_encoder import ContextEncoder
@@ -130,7 +130,7 @@ class UpdateBlock(nn.Module):
             if level == 0:
                 inputs.append(motion)
             else:
-                inputs.append(F.avg_pool2d(states[level - 1], 3, stride=2, padding=1))
+                inputs.append(F.avg_pool2d(for_padded_pooling(states[level - 1]), 3, stride=2, padding=1))
             if level + 1 < len(states):
                 size = states[level].shape[-2:]
                 inputs.append(F.interpolate(states[level + 1], size, mode="bilinear", align_corners=True))

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, TypeGuard
 from weakref import WeakValueDictionary
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from supcore.data.dataset import StereoPair
 from supcore.errors import NoGradientError, NotFiniteError
@@ -287,14 +287,17 @@ class Passes:
             yield
             return
         network = self.network
-        # The flag of a tensor from `torch.inference_mode()` could not be restored.
-        trainable = [weight for weight in network.parameters() if weight.requires_grad and not weight.is_inference()]
+        modules = _modules_of(network)
+        trainable = []
+        for module in modules:
+            trainable += [weight for weight in module._parameters.values() if _can_freeze(weight)]
+        is_training = any(module.training for module in modules)
         self._is_frozen = True
         try:
             for weight in trainable:
                 weight.requires_grad_(False)
-            with evaluation_mode(network), kernels_for_attack(network):
-                self._replays.follow(network)
+            with evaluation_mode(network) if is_training else nullcontext(), kernels_for_attack(network):
+                self._replays.follow(network, modules)
                 yield
         finally:
             self._is_frozen = False
@@ -325,6 +328,23 @@ def frozen(*networks: StereoNetwork) -> Iterator[list[Passes]]:
     """Begin a round of each network, see :class:`Passes`."""
     with ExitStack() as stack:
         yield [stack.enter_context(Passes.of(network)) for network in networks]
+
+
+def _modules_of(network: nn.Module) -> list[nn.Module]:
+    """List all modules several times faster than ``modules()``, which would take longer than a small network's pass."""
+    modules = [network]
+    seen = {network}
+    for module in modules:
+        for part in module._modules.values():
+            if part is not None and part not in seen:
+                seen.add(part)
+                modules.append(part)
+    return modules
+
+
+def _can_freeze(weight: Tensor | None) -> TypeGuard[Tensor]:
+    # The flag of a tensor from `torch.inference_mode()` could not be restored.
+    return weight is not None and weight.requires_grad and not weight.is_inference()
 
 
 def _as_leaf(tensor: Tensor) -> Tensor:

@@ -10,12 +10,12 @@ import logging
 import time
 import warnings
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from supcore.errors import sanitized
 from supcore.networks.base import StereoNetwork, StereoOutput
@@ -30,7 +30,7 @@ PLAIN_PASSES = 4  # of each kind and shape, before a capture, which costs about 
 MOST_GRAPHS = 16
 MOST_SHORTAGES = 3  # after the memory has run out this often, all passes stay plain
 # Compiling takes one to three minutes and saves about a third of the time, so it repays passes of this total duration.
-SECONDS_WORTH_COMPILING = 300.0
+SECONDS_WORTH_COMPILING = 360.0
 # The relative size of one rounding step. A replay may differ from a plain pass as much as rounding the inputs does.
 _ROUNDING = {"float32": 2**-20, "tf32": 2**-10, "bfloat16": 2**-8}
 _LEAST_TOLERANCE = 1e-5
@@ -57,9 +57,9 @@ class Replays:
         self._awaits_backward = False
         self._shortages = 0
 
-    def follow(self, network: StereoNetwork) -> None:
-        """Discard the graphs if the network has changed since the last call, apart from the values of its weights."""
-        state = _state_of(network) if is_tuned(network.device) else None
+    def follow(self, network: StereoNetwork, modules: Sequence[nn.Module]) -> None:
+        """Discard the graphs if the network with these modules has changed, apart from the values of its weights."""
+        state = _state_of(network, modules) if is_tuned(network.device) else None
         if state != self._state:
             self._discard()
             self._state = state
@@ -121,9 +121,8 @@ class Replays:
         if max(self.expected, self._counts[key]) * replay.seconds > SECONDS_WORTH_COMPILING:
             self._compiled.add(key)
             logger.info("%s: compiling it for this long job; that takes a few minutes", network_name(forward.network))
-            compiled = self._checked(forward, inputs, compiles=True)
-            if compiled is not None and compiled.seconds < replay.seconds:
-                self._graphs[key] = compiled
+            with warnings.catch_warnings(action="ignore"):  # the compiler advises on settings that are deliberate
+                self._graphs[key] = self._checked(forward, inputs, compiles=True) or replay
         return self._graphs[key]
 
     def _checked(self, forward: Forward, inputs: Sequence[Tensor], *, compiles: bool) -> Replay | None:
@@ -144,7 +143,7 @@ class Replays:
                 run = _with_noise(forward.tuned(compiles=True)) if compiles else plain
                 replay = Replay(run, [tensor.flip(2) for tensor in inputs], *self._memory)
                 found = _results(replay, inputs)
-                replay.seconds = _seconds(lambda: _results(replay, inputs))
+                replay.seconds = min(_seconds(lambda: _results(replay, inputs)) for _ in range(2))
         except Exception as error:  # the compiler raises many kinds; a real fault recurs in the plain pass
             logger.info("%s: %s", lost, sanitized(error, 200))
             return None
@@ -261,12 +260,12 @@ def _with_noise(run: Run) -> Run:
     return lambda left, right, *noise: run(left, right, noise=noise) if noise else run(left, right)
 
 
-def _state_of(network: StereoNetwork) -> list[Any] | None:
+def _state_of(network: StereoNetwork, modules: Iterable[nn.Module]) -> list[Any] | None:
     """Return everything that a graph of the network depends on, or None if the network cannot be captured."""
     if not Architecture.of(network).is_built_in:
         return None
     state: list[Any] = []
-    for module in network.modules():
+    for module in modules:
         if is_altered(module):
             return None
         if isinstance(module, StereoNetwork):

@@ -61,17 +61,21 @@ def test_the_maps_of_a_network_keep_their_places(small_network, images):
     )
 
 
+def state_of(network):
+    return _state_of(network, network.modules())
+
+
 def test_a_graph_depends_on_everything_but_the_values_of_the_weights(small_network):
-    before = _state_of(small_network.eval())
+    before = state_of(small_network.eval())
     small_network.classif3[2].weight.data.mul_(2)
-    assert _state_of(small_network) == before
+    assert state_of(small_network) == before
     for change in (small_network.train, small_network.double, lambda: setattr(small_network, "precision", "auto")):
         change()
-        after = _state_of(small_network)
+        after = state_of(small_network)
         assert after not in (before, None)
         before = after
     small_network.dres1.register_forward_hook(lambda *_: None)
-    assert _state_of(small_network) is None
+    assert state_of(small_network) is None
 
 
 @pytest.mark.parametrize("align_corners", [False, True])
