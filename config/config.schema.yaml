@@ -28,10 +28,9 @@ properties:
     minimum: 0
     default: 0
   device:
-    description: >-
-      Device on which networks run. `auto` keeps the device of existing results, and otherwise uses a GPU if there is one.
-    enum: [auto, cpu, cuda]
-    default: auto
+    description: Device on which networks run.
+    enum: [cpu, cuda]
+    default: cpu
   threads:
     description: >-
       CPU threads per job that runs a network. They affect rounding, so a lower `--cores` does not reduce them.
