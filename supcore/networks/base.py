@@ -113,7 +113,7 @@ class StereoNetwork(nn.Module, ABC):
     architecture: str | None = None
     precision: Precision = "float32"
     _has_few_channels: ClassVar[bool] = False  # with few channels, most layers are fastest in channels-first format
-    _searches_in_bfloat16: ClassVar[bool] = False  # whether attacks reach the same error with it; not inherited
+    _searches_in_bfloat16: ClassVar[bool] = False  # on a GPU, instead of TensorFloat-32; not inherited
     _folded_entries: tuple[str, ...] = ()  # state dict keys that `accelerate` removed by folding batch norms
     _mean: Tensor
     _std: Tensor

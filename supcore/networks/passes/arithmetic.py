@@ -1,8 +1,8 @@
 """The precision and the memory format of a pass on a GPU.
 
 A search only has to find a strong perturbation, whose error is then measured exactly. It may therefore use the matrix
-units of the GPU: in bfloat16 for the networks on which that is known to reach the same error, and in TensorFloat-32 for
-all others. This, CUDA graphs and compilation require ``SUPCORE_GPU_PASSES=auto``; by default, every pass is exact.
+units of the GPU: in bfloat16 for the paper's three large networks, and in TensorFloat-32 for all others.
+This, CUDA graphs and compilation require ``SUPCORE_GPU_PASSES=auto``; by default, every pass is exact.
 """
 
 import os
