@@ -356,7 +356,7 @@ def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
 
 @pytest.mark.slow
 def test_keys_that_count_only_beside_others(finished):
-    """Threads and the batch of evaluations do not on a GPU; the distance of checkpoints does where the best step is kept.
+    """Threads and the batch of evaluations do not on a GPU; the distance of checkpoints does if the best step is kept.
 
     The last test, because it marks the results as made so.
     """
