@@ -171,7 +171,10 @@ class PerImageAttack:
         def of_batch(places: Sequence[int]) -> list[dict[int, Tensor]]:
             part = slice(places[0], places[-1] + 1)
             perturbed = self._perturb(steps, clean[part], images[part], None if target is None else target[part])
-            return [{step: pairs[number] for step, pairs in perturbed.items()} for number in range(len(places))]
+            of_pairs = []
+            for number in range(len(places)):
+                of_pairs.append({step: pairs[number] for step, pairs in perturbed.items()})
+            return of_pairs
 
         with self._passes as passes:
             by_pair = passes.gradient_batches(left).map(of_batch, range(len(left)))

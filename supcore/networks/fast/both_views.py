@@ -31,5 +31,10 @@ def in_one_batch(extract: Callable[[Tensor], Any], left: Tensor, right: Tensor) 
     if isinstance(features, Tensor):
         of_left, of_right = features.chunk(2)
         return of_left, of_right
-    halves = [maps.chunk(2) for maps in features]
-    return [half for half, _ in halves], [half for _, half in halves]
+    lefts = []
+    rights = []
+    for maps in features:
+        of_left, of_right = maps.chunk(2)
+        lefts.append(of_left)
+        rights.append(of_right)
+    return lefts, rights

@@ -1,7 +1,7 @@
 """The precision and the memory format of a pass on a GPU.
 
 A search only has to find a strong perturbation, whose error is then measured exactly. It may therefore use the matrix
-units of the GPU: in bfloat16 for the paper's three large networks, and in TensorFloat-32 for all others.
+units of the GPU: in bfloat16 for PSMNet, DeepPruner and AANet, and in TensorFloat-32 for all others.
 This, CUDA graphs and compilation require ``SUPCORE_GPU_PASSES=auto``; by default, every pass is exact.
 """
 
