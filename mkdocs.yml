@@ -64,6 +64,7 @@ nav:
           - reference_results/released/README.md
           - reference_results/exports/README.md
           - reference_results/speed/README.md
+          - reference_results/gpu/README.md
   - Reference:
       - Glossary: reference/glossary.md
       - Networks:
