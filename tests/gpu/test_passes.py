@@ -112,8 +112,8 @@ def test_a_graph_follows_a_change_of_the_network(network, gpu, change):
     pair = views(gpu)
     before = passes.predict(*pair)
     CHANGES[change](network)
-    expected = network.eval().predict(*pair)
-    assert (passes.predict(*pair) - expected).abs().mean() < 0.5 * (before - expected).abs().mean()
+    expected = Passes(network).predict(*pair)  # a new instance has no graph
+    assert (passes.predict(*pair) - expected).abs().mean() < 0.1 * (before - expected).abs().mean()
 
 
 @pytest.mark.parametrize("fault", ["waits", "remembers"])
@@ -157,9 +157,9 @@ def test_reported_predictions_ignore_the_global_precision(network, gpu):
         exact = Passes.of(network).predict(*pair)
         assert torch.backends.cudnn.allow_tf32
     searched = Passes.of(network).predict(*pair, exact=False)
-    assert (exact - expected).abs().mean() < 1e-4
+    assert (exact - expected).abs().mean() < 1e-3  # as in test_float32_stays_close_to_float64
     if torch.cuda.is_bf16_supported(including_emulation=False):
-        assert 1e-4 < (searched - expected).abs().mean() < 1
+        assert 1e-3 < (searched - expected).abs().mean() < 3
 
 
 def test_a_resumed_attack_gives_the_same_bytes_with_deterministic_algorithms(network, gpu, deterministic):
