@@ -1,7 +1,7 @@
 """Store the small result files of an experiment in ``reference_results/``, so that other runs can reuse them.
 
 A stored run is a results folder without images, weights and predictions. As in any results folder, the metadata files
-determine which results are up to date.
+determine which results are up to date. Large SUPs are compressed, and are restored byte for byte on reuse.
 """
 
 import hashlib
@@ -13,8 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from supcore.utils.cache.archive import link_or_copy
 from supcore.utils.files import atomic_files, write_text
+from supcore.utils.files.compressed import MOST_BYTES, compressed, is_compressed
 from supcore.utils.files.package_files import SHIPPED, expanded
 
 # Glob patterns of the files to store, for each subfolder of the shared folder and of the results folder.
@@ -28,6 +28,8 @@ _RESULTS = {
     "leaderboard": ("*/*/*/*.json",),
     "tables": ("*overlap.csv", ".*overlap.csv.json"),  # only these tables cannot be recomputed without images
 }
+# Smaller files, such as SUPs with 64 px tiles, are not compressed, so that any safetensors reader can load them.
+_LEAST_COMPRESSED_BYTES = 2**18
 
 
 class StoredRun:
@@ -61,7 +63,7 @@ class StoredRun:
         with atomic_files(self.folder) as unfinished:
             for path, file in sorted(files.items(), key=lambda item: _is_record(item[0])):
                 if file.suffix == ".safetensors":
-                    link_or_copy(file, unfinished / path, may_link=False)
+                    _store_tensors(file, unfinished / path)
                     continue
                 text = _portable(file, replacements)
                 write_text(unfinished / path, text)
@@ -84,6 +86,17 @@ class StoredRun:
             if folder.is_absolute() and folder.name:
                 replacements[f"{folder}/"] = replacements[json.dumps(f"{folder}/")[1:-1]] = folders[folder]
         return replacements
+
+
+def _store_tensors(file: Path, target: Path) -> None:
+    """Copy a safetensors file, and compress it if it is large and compression at least halves its size."""
+    content = file.read_bytes()
+    if _LEAST_COMPRESSED_BYTES <= len(content) <= MOST_BYTES and not is_compressed(file):
+        smaller = compressed(content)
+        if 2 * len(smaller) <= len(content):
+            content = smaller
+    target.parent.mkdir(parents=True, exist_ok=True)
+    target.write_bytes(content)
 
 
 def _is_record(path: Path) -> bool:

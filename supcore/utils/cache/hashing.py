@@ -16,7 +16,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from supcore.errors import SupError
 from supcore.utils.files import read_json, sha256
+from supcore.utils.files.compressed import decompressed, is_compressed
 
 # Folder for cached hashes and for messages between the scheduler and its jobs. It may be deleted between runs.
 SCRATCH = Path(".snakemake/supcore")
@@ -86,7 +88,17 @@ class HashCache:
             return None
         if original in self.readers:
             return self.readers[original](file, original, self)
+        if file.suffix == ".safetensors" and is_compressed(file):
+            return file_hash(file, _hash_of_original)
         return file_hash(file)
+
+
+def _hash_of_original(file: Path) -> str:
+    """Return the hash that a compressed file had before compression, which is the hash in provenance records."""
+    try:
+        return hashlib.sha256(decompressed(file)).hexdigest()
+    except SupError:
+        return sha256(file)  # matches no record, so the damaged file is reported as altered and is never restored
 
 
 def names_in(folder: str) -> list[str]:

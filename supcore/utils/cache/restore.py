@@ -22,7 +22,8 @@ from supcore.utils.cache.archive import MOST_REPLACED, Archive, discard, link_or
 from supcore.utils.cache.hashing import HashCache
 from supcore.utils.cache.record import Record
 from supcore.utils.cache.result import Result
-from supcore.utils.files import sha256
+from supcore.utils.files import atomic_path, sha256
+from supcore.utils.files.compressed import decompressed, is_compressed
 
 _LOG = ".log"
 _RETIRED = ".retired"
@@ -103,11 +104,23 @@ class Copy:
             for path, place in self.places.items():
                 if Path(path).is_file() and not Path(place).exists():
                     Path(path).unlink()
-                link_or_copy(Path(place), Path(path), may_link=not self.is_foreign)
+                if self.is_foreign and is_compressed(Path(place)):
+                    _decompress(Path(place), Path(path))
+                else:
+                    link_or_copy(Path(place), Path(path), may_link=not self.is_foreign)
             if log:
                 link_or_copy(self.folder / _LOG, Path(log))
             # An interrupted job may have left the marker for unfinished outputs.
             result.unfinished_mark.unlink(missing_ok=True)
+
+
+def _decompress(source: Path, target: Path) -> None:
+    """Restore the original of a compressed file, so that a results folder contains only the documented tensors."""
+    original = decompressed(source)
+    if target.is_symlink():
+        target.unlink()  # `atomic_path` would overwrite the file that the link refers to
+    with atomic_path(target) as temporary:
+        temporary.write_bytes(original)
 
 
 def in_place(result: Result) -> Copy:

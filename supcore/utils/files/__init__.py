@@ -1,7 +1,8 @@
 """Write files atomically, read JSON, and hash files.
 
 The modules ``tensors``, ``tables``, ``yaml_files`` and ``tensorrt_weights`` safely read untrusted files of these
-formats. ``package_files`` locates the files that are distributed with the library.
+formats. ``compressed`` defines the compressed safetensors files of stored runs. ``package_files`` locates the files
+that are distributed with the library.
 """
 
 import errno

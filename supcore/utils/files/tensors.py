@@ -10,11 +10,12 @@ from typing import Any
 
 import torch
 from safetensors import SafetensorError, safe_open
-from safetensors.torch import save
+from safetensors.torch import load, save
 from torch import Tensor
 
 from supcore.errors import SupError, file_errors, sanitized
 from supcore.utils.files import atomic_path
+from supcore.utils.files.compressed import decompressed, is_compressed
 from supcore.utils.files.lookup import is_file
 from supcore.utils.files.pickles import ForbiddenError
 from supcore.utils.files.saved_objects import UnusualTensorError
@@ -60,8 +61,12 @@ def read_unchecked_tensors(path: str | Path, *, only_header: bool = False) -> tu
             header = json.loads((file.metadata() or {}).get(_KEY, "{}"))
             if not isinstance(header, dict):
                 raise ValueError("its header contains no names")
-            tensors = {name: file.get_tensor(name) for name in ([] if only_header else file.keys())}
-    except (SafetensorError, OSError, ValueError, RecursionError) as error:
+            if only_header:
+                return {}, header
+            if is_compressed(path):
+                return load(decompressed(path)), header
+            tensors = {name: file.get_tensor(name) for name in file.keys()}  # noqa: SIM118, the file is not iterable
+    except (SafetensorError, OSError, KeyError, ValueError, RecursionError) as error:
         raise SupError(
             f"{path}: damaged safetensors file ({first_line(error)}); create or download it again"
         ) from error
