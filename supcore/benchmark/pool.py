@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -22,7 +22,15 @@ from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tens
 
 POOL = "pool"  # the `source` of a perturbation from the pool
 # The folders of the bundled SUPs, and of the worst-case perturbations saved with the reference results.
-FOLDERS = ("resources/benchmark_sups", "resources/kitti2015_sups", "reference_results/benchmark/rows/proofs")
+FOLDERS = (
+    "resources/benchmark_sups",
+    "resources/kitti2015_sups",
+    "reference_results/benchmark/rows/proofs",
+    # The SUPs that cause the worst D1 of a guarded network in reference_results/guard/ranking.csv.
+    "reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed0",
+    "reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed1",
+    "reference_results/guard/run/sups/psmnet_guarded_tall/teacher/tall64_eps0.02/seed0",
+)
 # The period and offset in pixels of horizontal stripes, which the benchmark's searches never try. Short periods are
 # listed with several offsets, because their effect can depend on the phase.
 _HORIZONTAL = ((4, 0), (4, 1), (8, 1), (8, 3), (12, 0), (16, 0), (32, 0))
@@ -33,7 +41,7 @@ class PoolEntry:
     """A perturbation in the form in which it is stored in a file.
 
     Attributes:
-        name: the file name without its suffix.
+        name: the file name without its suffix, or the source and the seed of a SUP from a stored run.
         source: ``stripes`` or ``white_box`` if it was generated in this run, a key of
             :data:`~supcore.benchmark.attacks.FIXED`, or ``pool``.
         tensors: the tiles or their sign bits; empty for stripes.
@@ -123,7 +131,12 @@ def shipped_entries() -> list[PoolEntry]:
     entries = []
     for folder in FOLDERS:
         for file in sorted((SHIPPED / folder).glob("*.safetensors")):
-            entries.append(read_entry(file, sources.get(file.stem, POOL)))
+            if file.stem == "snapshots":  # a stored run keeps the intermediate tiles next to each SUP
+                continue
+            entry = read_entry(file, sources.get(file.stem, POOL))
+            if file.stem == "sup":  # all SUPs of a stored run have this file name, so results need a distinct name
+                entry = replace(entry, name=f"{entry.header['source']}_{file.parent.name}")
+            entries.append(entry)
     for period, offset in _HORIZONTAL:
         pattern = {"period": period, "offset": offset}
         left, right = draw_pattern(pattern, (period, period), EPSILON)
