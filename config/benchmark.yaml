@@ -1,7 +1,7 @@
 # `supcore benchmark` as a workflow: leaderboard.json has the row that the command writes, for every evaluated network and
 # data set. Use it after config/config.yaml and before a file with your network; docs/explanation/protocol.md shows how.
 
-benchmark: supcore benchmark 4  # docs/explanation/protocol.md describes the protocol
+benchmark: supcore benchmark 5  # docs/explanation/protocol.md describes the protocol
 
 pathvars:
   results: results/benchmark

@@ -15,7 +15,7 @@ properties:
     enum: [as_published, corrected]
   benchmark:
     description: >-
-      With `supcore benchmark 4`, the leaderboard follows that protocol. The name of an earlier protocol only reuses
+      With `supcore benchmark 5`, the leaderboard follows that protocol. The name of an earlier protocol only reuses
       finished results. Otherwise, the leaderboard is derived from the transfer table.
     type: string
   benchmark_effort:
@@ -172,10 +172,11 @@ properties:
               $ref: "#/$defs/name"
             stripes:
               description: >-
-                Search for stripes, without gradients. The value is a number of forward passes, `quick`, `scene` or
-                `wide`. Use `wide` for defended networks.
+                Search for stripes, without gradients. The value is the approximate number of forward passes, `quick`,
+                `scene` or `wide`. Use `wide` for defended networks.
               type: [integer, string]
               minimum: 1
+              maximum: 20000
               pattern: ^(quick|scene|wide)$
             pattern:
               description: >-
@@ -223,6 +224,11 @@ properties:
                   not: {const: 1}
             transfer:
               description: If `false`, the SUPs are evaluated only on the networks that they were optimized on.
+              type: boolean
+            candidates:
+              description: >-
+                If `true`, an attack without `steps` also compares the SUPs and stripes of all sources that lack this key,
+                and continues the strongest. A change to these sources repeats the attack.
               type: boolean
             # A source's own value of a common key; the defaults stay behind, or they would hide the common values.
             training: {$ref: "#/properties/sups/properties/training"}
@@ -276,17 +282,15 @@ properties:
       step_rule:
         description: >-
           Optimizer, as described in `docs/explanation/method.md`. The default is `multistart`, or the paper's `clip` if
-          a step size is set. `spectral`, `two_stage` and `multistart` have no step size.
+          a step size is set. The name of an optimizer that was removed only identifies finished SUPs.
         registry: step rules
       alpha:
         description: >-
-          Step size, for images in [0, 1]. The default for `clip` is the paper's 1e-4, or 0.2 times epsilon in an
+          Step size of `clip`, for images in [0, 1]. The default is the paper's 1e-4, or 0.2 times epsilon in an
           overlay on one of the short runs that use `spectral`.
         $ref: "#/$defs/positive"
       alpha_of_epsilon:
-        description: >-
-          Step size as a fraction of epsilon, instead of `alpha`. The default for `sign`, `clipped_sign` and
-          `normalized` is 0.2.
+        description: Step size as a fraction of epsilon, instead of `alpha`.
         $ref: "#/$defs/share"
       epsilon_alpha:
         description: >-
@@ -318,7 +322,7 @@ properties:
       continued_steps:
         description: >-
           Limit on the steps that continue an attack. The default is 18500. If the limit ends the attack, its error is
-          not ranked.
+          not ranked, and a higher limit extends it.
         type: [integer, "null"]
         minimum: 64
         maximum: 10000000

@@ -39,7 +39,7 @@ sups:
     each_network_stripes: {stripes: quick, transfer: false, seeds: [0]}  # the strongest plain stripes for each network
     horizontal_stripes: {pattern: {period: 8, offset: 1}}
     # The ranking requires the next two lines. Without them, the run takes about half the time, but has no ranks.
-    each_network_tall: {sizes: [tall64], transfer: false}
+    each_network_tall: {sizes: [tall64], transfer: false, candidates: true}  # also continues the run's strongest SUP
     each_network_scene_stripes: {stripes: wide, transfer: false, seeds: [0]}  # stripes that follow the scene
 
 evaluation: {datasets: {kitti2015: {split: test}}}

@@ -47,7 +47,7 @@ sups:
   sources:
     each_network: {}  # one SUP per network, which is optimized until it converges
     # The ranking requires these two shapes, which can cause much higher errors than square tiles.
-    each_network_tall: {sizes: [tall64], transfer: false}
+    each_network_tall: {sizes: [tall64], transfer: false, candidates: true}
     each_network_scene_stripes: {stripes: wide, transfer: false, seeds: [0]}
 
 evaluation:

@@ -4,17 +4,8 @@ from pathlib import Path
 
 import pandas as pd
 
-from supcore.attack.options import SCENE_BUDGETS, STRIPE_ROUNDS
-from supcore.attack.search_utils import evenly_spaced
-from supcore.attack.stripe.plain_stripes import draw_pattern
-from supcore.attack.stripe.resumable_search import (
-    PlainStripeSearch,
-    search_scene_stripes,
-    search_stripes,
-    searched_pairs,
-    stripes_history,
-)
-from supcore.attack.sup.seen_pairs import finish_sup
+from supcore.attack.options import SCENE_BUDGETS
+from supcore.attack.stripe.resumable_search import search_plain_stripes, search_scene_stripes, search_stripes
 from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import atomic_path
@@ -46,54 +37,29 @@ with job(snakemake) as running:
     sup = StereoPerturbation(tile_size(size, image_size), image_size, float(epsilon))
     search_seed = derived_seed(params.settings["seed"], "stripes", source, size, epsilon, seed)
     crop_size = params.attack.get("crop_size")
-    identity = job_identity(snakemake)
-    is_fresh = not Path(params.checkpoint).exists()
-    if predictions == "quick":
-        indices = evenly_spaced(range(len(pairs)), 1 + len(STRIPE_ROUNDS))
-        search = PlainStripeSearch(networks, sup, pairs, indices, search_seed, crop_size)
-        pattern, error, trials = search.run_with_checkpoint(params.checkpoint, identity)
-        sup.left, sup.right = draw_pattern(pattern, sup.size, sup.epsilon)
-        sup.train_step = 0
-        finish_sup(sup, {"pattern": pattern, "predictions": trials}, (pairs, indices))
-        history = [{"step": trials, "d1_clean": error}]
-    elif predictions in SCENE_BUDGETS:
-        progress = StepProgress(
-            SCENE_BUDGETS[predictions], name, running.log.info, unit="prediction", is_fresh=is_fresh
-        )
-        sup, found = search_scene_stripes(
-            networks,
-            pairs,
-            sup.epsilon,
-            search_seed,
-            checkpoint=params.checkpoint,
-            identity=identity,
-            progress=progress,
-            wide=predictions == "wide",
-        )
-        history = [{"step": found["predictions"], "search_error": found["scene_stripes"]["search_error"]}]
-    else:
-        indices = searched_pairs(len(pairs))
-        progress = StepProgress(predictions, name, running.log.info, interval=len(indices), is_fresh=is_fresh)
-        finished_search = search_stripes(
-            networks,
-            sup,
-            pairs,
-            predictions,
-            search_seed,
-            checkpoint=params.checkpoint,
-            identity=identity,
-            progress=progress,
-            crop_size=crop_size,
-        )
-        history = stripes_history(finished_search)
-
-    # Save the SUP and the search history.
+    resuming = {"checkpoint": params.checkpoint, "identity": job_identity(snakemake)}
+    if predictions != "quick":
+        total = SCENE_BUDGETS.get(predictions, predictions)
+        is_fresh = not Path(params.checkpoint).exists()
+        resuming["progress"] = StepProgress(total, name, running.log.info, unit="prediction", is_fresh=is_fresh)
     if predictions in SCENE_BUDGETS:
+        sup, found = search_scene_stripes(
+            networks, pairs, sup.epsilon, search_seed, wide=predictions == "wide", **resuming
+        )
+        row = {"search_error": found["scene_stripes"]["search_error"]}
         kind = "follow the scene" if found["scene_stripes"]["follows_scene"] else "have a constant disparity"
-        running.log.info("result: the strongest stripes %s", kind)
+        result = f"the strongest stripes {kind}"
+    elif predictions == "quick":
+        found = search_plain_stripes(networks, sup, pairs, search_seed, crop_size=crop_size, **resuming)
+        row = {"d1_clean": found["d1_clean"]}
+        result = f"D1 {found['d1_clean']:.1f} % against the clean prediction of the searched pairs"
     else:
-        error = history[-1]["d1_clean"]
-        running.log.info("result: D1 %.1f %% against the clean prediction of the searched pairs", error)
+        found = search_stripes(networks, sup, pairs, predictions, search_seed, crop_size=crop_size, **resuming)
+        row = {"search_error": found["search_error"]}
+        result = f"an error of {found['search_error']:.1f} % on the searched pairs"
+
+    # Save the SUP and the result of the search.
+    running.log.info("result: %s", result)
     sup.to("cpu").save(snakemake.output.sup, {"source": source, "weights": snakemake.wildcards.weights})
     with atomic_path(snakemake.output.history) as temporary:
-        pd.DataFrame(history).to_csv(temporary, index=False, float_format="%.8g")
+        pd.DataFrame([{"step": found["predictions"], **row}]).to_csv(temporary, index=False, float_format="%.8g")

@@ -1,6 +1,7 @@
 """Optimize one SUP on one network, or on several networks at once."""
 
 import math
+from pathlib import Path
 
 import pandas as pd
 
@@ -15,6 +16,7 @@ from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.device import prepare_device
+from supcore.workflow.jobs.growing_sup import growing_sup
 from supcore.workflow.jobs.job import job, job_identity
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
@@ -39,7 +41,7 @@ def kept_note(history, step, options):
         column, text = "d1_clean", "D1 {:.1f} % against the clean prediction"
     else:
         column, text = "d1_ground_truth", "D1 {:.1f} %"
-    kept = next(row for row in history if row["step"] == step)
+    kept = max((row for row in history if row["step"] == step), key=lambda row: row[column])  # candidates share step 0
     return f"kept step {kept['step']} of {history[-1]['step']} ({options.selection}), {text.format(kept[column])}"
 
 
@@ -97,6 +99,11 @@ with job(snakemake) as running:
         earlier_steps = start.train_step or 0
         identity["start"] = sha256(files.start)
 
+    # Load the finished SUPs of other sources, each under the name of its source and its size.
+    candidates = {}
+    for path in map(Path, files.candidates):
+        candidates[f"{path.parts[-5]}, {path.parts[-3].rpartition('_eps')[0]}"] = StereoPerturbation.load(path)
+
     # Run the optimization, which calls `report` after every step with the latest history row.
     step_count = options.length(len(training))
     progress = StepProgress(step_count, name, running.log.info, seconds=20)
@@ -116,6 +123,8 @@ with job(snakemake) as running:
         clean=clean_predictions or None,
         identity=identity,
         progress=report,
+        candidates=candidates,
+        earlier=growing_sup(running),
     )
 
     missing_snapshots = sorted(set(options.snapshot_steps) - set(result.snapshots))
@@ -129,8 +138,9 @@ with job(snakemake) as running:
     # Save the SUP, its snapshots and its history.
     note = kept_note(result.history, sup.train_step, options)
     sup.train_step = (sup.train_step or 0) + earlier_steps
-    if "convergence" in result.header:
-        running.settings["convergence"] = result.header["convergence"]  # tables read it even if the SUP is deleted
+    # Tables read these entries even if the SUP is deleted.
+    running.settings |= {key: result.header[key] for key in ("convergence", "effort") if key in result.header}
+    running.keeps_checkpoint = result.header.get("convergence") == "growing"  # a higher limit extends the attack
     if result.header:
         note = f"{note}; {choice_note(result.header)}"
     running.log.info("result: %s", note)

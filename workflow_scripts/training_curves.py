@@ -1,6 +1,7 @@
 """Plot the optimization curves of the SUPs, or the training curves of the networks."""
 
 import json
+import re
 from collections import Counter
 from pathlib import Path
 
@@ -20,8 +21,12 @@ def with_kept_sup(history, sup):
     """Add the column `kept` to a history. It marks the result that was saved, according to the SUP's header."""
     with safe_open(sup, framework="numpy") as file:  # supcore's own reader would import PyTorch
         header = json.loads(file.metadata()["supcore"])
+    is_kept = history["step"] == header.get("train_step")
+    numbered = re.match(r"start (\d+) ", header.get("start", ""))
+    if numbered and "start" in history:  # the candidates of `multistart` share step 0
+        return history.assign(kept=is_kept & (history["start"] == int(numbered[1])))
     if "stripes" not in header.get("start", ""):
-        return history.assign(kept=history["step"] == header.get("train_step"))
+        return history.assign(kept=is_kept)
     second_start = {header["chosen_by"]: [header["candidates"][header["start"]]], "kept": [True]}
     return pd.concat([history.assign(kept=False), pd.DataFrame(second_start)])
 

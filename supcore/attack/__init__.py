@@ -8,4 +8,12 @@ candidate perturbations on a few pairs.
 
 import lazy_loader
 
-__getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)
+_attribute, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)
+
+_REPLACEMENTS = {"StripeSearch": "search_stripes", "TwoStageAttack": "make_sup"}
+
+
+def __getattr__(name: str) -> object:
+    if name in _REPLACEMENTS:  # an import statement would replace the message of an AttributeError
+        raise ImportError(f"{name} was removed; use supcore.attack.{_REPLACEMENTS[name]}, or supcore 0.14.0")
+    return _attribute(name)

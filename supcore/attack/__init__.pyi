@@ -1,9 +1,8 @@
 from .image_specific.per_image import PerImageAttack
 from .options import PER_IMAGE_ATTACKS, Goal, PerImageOptions, SupOptions
-from .stripe.stripe_search import StripeSearch
+from .stripe.resumable_search import search_stripes
 from .sup.make_sup import make_sup
 from .sup.optimization import SupResult, optimize_sup
-from .sup.two_stages import TwoStageAttack
 from .sup.universal import UniversalAttack
 
 __all__ = [
@@ -11,11 +10,10 @@ __all__ = [
     "Goal",
     "PerImageAttack",
     "PerImageOptions",
-    "StripeSearch",
     "SupOptions",
     "SupResult",
-    "TwoStageAttack",
     "UniversalAttack",
     "make_sup",
     "optimize_sup",
+    "search_stripes",
 ]

@@ -13,7 +13,7 @@ from supcore.utils.validation.limits import LARGEST_BATCH, LONGEST_SIDE, MOST_ST
 if TYPE_CHECKING:
     from torch import Tensor
 
-StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized", "two_stage", "multistart"]
+StepRule = Literal["spectral", "clip", "multistart"]
 Selection = Literal["last", "best"]
 Norm = Literal["linf", "l2"]
 # Why a continued attack has ended: its error exceeds `DECIDED_ERROR`, has stopped growing, or was growing at the limit.
@@ -22,6 +22,9 @@ Convergence = Literal["decided", "converged", "growing"]
 DECIDED_ERROR = 50.0  # a network with a higher D1, in percent, is broken, and a longer attack changes no conclusion
 # The limit on the steps that continue an attack. It counts steps instead of seconds, so that results are repeatable.
 MOST_FURTHER_STEPS = 18_500
+FIRST_ROUND = 64  # the steps of the first long round of `multistart`, which is also all that a decided error receives
+# The optimizers that only earlier releases have, with the last of these releases.
+REMOVED_OPTIMIZERS = dict.fromkeys(("sign", "clipped_sign", "normalized", "two_stage"), "0.14.0")
 STILL_GROWING = "the error was still growing when the attack reached its limit, so the worst error may be far higher"
 
 
@@ -68,8 +71,13 @@ class Goal:
         return f"scale {self.scale:.12g}" if self.shift == 0 else f"shift {self.shift:.12g}"
 
 
+def removed_optimizer_text(step_rule: str) -> str:
+    """Return the problem and the remedy for one of :data:`REMOVED_OPTIMIZERS`."""
+    return f"{step_rule} was removed; use multistart, which is stronger, or supcore {REMOVED_OPTIMIZERS[step_rule]}"
+
+
 def step_settings(alpha: float | None, step_rule: StepRule | None, momentum: float | None) -> tuple[StepRule, float]:
-    """Return the optimizer and its momentum, with defaults in place of None.
+    """Return the optimizer of a single step and its momentum, with defaults in place of None.
 
     The default optimizer is ``clip``, as in the paper, if ``alpha`` is set, and ``spectral`` otherwise.
 
@@ -80,7 +88,7 @@ def step_settings(alpha: float | None, step_rule: StepRule | None, momentum: flo
     if not step_rule:
         step_rule = "spectral" if alpha is None else "clip"
     if momentum is None:
-        momentum = 0.95 if step_rule in RULES_WITHOUT_ALPHA else 0
+        momentum = 0 if optimizer_named(step_rule).uses_alpha else 0.95
     return step_rule, momentum
 
 
@@ -89,17 +97,15 @@ class SupOptions:
     """Options for optimizing a SUP.
 
     Attributes:
-        alpha: the step size, in intensity units. ``spectral``, ``two_stage`` and ``multistart`` do not use it.
-        step_rule: the optimizer: a ``step_rule`` of :class:`~supcore.attack.UniversalAttack`, ``two_stage`` for
-            :class:`~supcore.attack.TwoStageAttack`, or ``multistart``, which optimizes several initializations and
-            keeps the SUP that is strongest on the validation pairs. None selects ``clip`` if ``alpha`` is set, and
-            ``spectral`` otherwise.
-        momentum: the decay factor of the accumulated gradient directions. None selects 0.95 for the optimizers that do
-            not use ``alpha``, and 0 for the others.
-        batch: stereo pairs per step.
+        alpha: the step size of ``clip``, in intensity units.
+        step_rule: the optimizer: ``multistart``, which optimizes several initializations and keeps the SUP that is
+            strongest on the validation pairs, or a ``step_rule`` of :class:`~supcore.attack.UniversalAttack`. None
+            selects ``clip`` if ``alpha`` is set, and ``multistart`` otherwise.
+        momentum: the decay factor of the accumulated gradient directions. None selects 0 for ``clip``, and else 0.95.
+        batch: stereo pairs per step. 0 selects 1 for ``multistart``, as in :func:`~supcore.make_sup`, and else 2.
         steps: the number of steps. None selects one pass over the training pairs, as in the paper. With ``multistart``,
-            this is the total over all initializations. None then selects 144, after which an untargeted attack is
-            continued until its error has stopped growing.
+            this is the total over all initializations. None then selects 144, after which the attack is continued until
+            its error has stopped growing.
         seed: the seed of the order of the pairs, their crops and the target noise.
         checkpoint_every: the number of steps between validations. Each one adds a history row and saves a checkpoint.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
@@ -110,13 +116,13 @@ class SupOptions:
         workers: the number of threads that decode images in advance; 0 disables prefetching.
         crop_size: (h, w) of the random crops used in each step. None uses whole pairs, as validation always does.
         continued_steps: the limit on the steps that continue ``multistart``. If the limit ends the attack, its error is
-            only a lower bound.
+            only a lower bound, and a higher limit extends the attack from its checkpoint.
     """
 
     alpha: float | None = None
     step_rule: StepRule | None = None
     momentum: float | None = None
-    batch: int = 2
+    batch: int = 0
     steps: int | None = None
     seed: int = 0
     checkpoint_every: int = 500
@@ -129,6 +135,12 @@ class SupOptions:
 
     def __post_init__(self) -> None:
         make_fields_plain(self)
+        if self.step_rule in REMOVED_OPTIMIZERS:
+            raise ValueError(f"step_rule: {removed_optimizer_text(self.step_rule)}")
+        if not self.step_rule and self.alpha is None:
+            object.__setattr__(self, "step_rule", "multistart")
+        if self.batch == 0:
+            object.__setattr__(self, "batch", 1 if self.step_rule == "multistart" else 2)
         check_limit("steps", self.steps, MOST_STEPS)
         check_limit("continued_steps", self.continued_steps, MOST_STEPS)
         check_limit("batch", self.batch, LARGEST_BATCH)
@@ -136,9 +148,8 @@ class SupOptions:
 
     @property
     def _optimizer(self) -> Optimizer:
-        """The record of the optimizer. An unknown name has the default record, and is rejected by the attack."""
-        step_rule, _ = step_settings(self.alpha, self.step_rule, self.momentum)
-        return OPTIMIZERS.get(step_rule, Optimizer(step_rule))
+        """The record of the optimizer. An unknown name is rejected only by the attack."""
+        return optimizer_named(self.step_rule or "clip")
 
     def length(self, count: int) -> int:
         """Return the number of optimization steps for ``count`` training pairs."""
@@ -168,7 +179,7 @@ class SupOptions:
     @property
     def converges(self) -> bool:
         """Whether the attack is continued after :meth:`length` steps, until its error has stopped growing."""
-        return self.step_rule == "multistart" and self.steps is None and self.target is None
+        return self.step_rule == "multistart" and self.steps is None
 
     @property
     def selects_on_validation(self) -> bool:
@@ -228,9 +239,6 @@ class Optimizer:
         words: the name of the optimizer in the protocol of a table.
         uses_alpha: whether the optimizer has a step size.
         steps: the default number of steps; None selects one pass over the training pairs.
-        command_steps: the default number of steps of ``supcore attack``, for an optimizer without ``rounds``.
-        command_interval: the largest number of steps between two validations in ``supcore attack``.
-        prefers_tall_tile: whether the default tile of ``supcore attack`` is as tall as the images.
         selects_on_validation: whether the optimizer always keeps the SUP that is strongest on the validation pairs. The
             option ``selection`` is then ignored, and these pairs must be held out.
         rounds: divides a budget of steps among several initializations, see :func:`multistart_rounds`. None means that
@@ -243,9 +251,6 @@ class Optimizer:
     words: str
     uses_alpha: bool = True
     steps: int | None = None
-    command_steps: int = 20
-    command_interval: int = 10
-    prefers_tall_tile: bool = False
     selects_on_validation: bool = False
     rounds: Callable[[int], dict[str, tuple[int, int]]] | None = None
     batches: Callable[[int], int] | None = None
@@ -264,21 +269,10 @@ class Optimizer:
 OPTIMIZERS: dict[str, Optimizer] = {
     "spectral": Optimizer("spectral", uses_alpha=False),
     "clip": Optimizer("clipped-gradient"),
-    "sign": Optimizer("sign-gradient"),
-    "clipped_sign": Optimizer("clipped-sign"),
-    "normalized": Optimizer("normalized-gradient"),
-    "two_stage": Optimizer(
-        "two-stage",
-        uses_alpha=False,
-        command_steps=40,
-        prefers_tall_tile=True,
-        entry_point="needs the number of steps; use supcore.attack.TwoStageAttack",
-    ),
     "multistart": Optimizer(
         "multistart",
         uses_alpha=False,
         steps=MULTISTART_STEPS,
-        command_interval=50,  # each initialization is also validated after every round
         selects_on_validation=True,
         rounds=multistart_rounds,
         batches=multistart_batches,
@@ -294,12 +288,16 @@ OPTIMIZERS: dict[str, Optimizer] = {
 RULES_WITHOUT_ALPHA = tuple(name for name, optimizer in OPTIMIZERS.items() if not optimizer.uses_alpha)
 
 
+def optimizer_named(step_rule: str) -> Optimizer:
+    """Return the record of an optimizer, also of a removed one, whose finished SUPs are still reused and described."""
+    return OPTIMIZERS.get(step_rule) or Optimizer(step_rule.replace("_", "-"), uses_alpha=step_rule != "two_stage")
+
+
 # The number of pairs on which stripe patterns are evaluated. More pairs would leave time for fewer patterns.
 SEARCHED_PAIRS = 8
-# The maximum number of predictions of each network in the search for stripes that follow the scene.
-SCENE_PREDICTIONS = 300
-# The same limit for each value of the configuration key `stripes` that selects such a search.
-SCENE_BUDGETS: Mapping[object, int] = {"scene": SCENE_PREDICTIONS, "wide": 470}
+MOST_PREDICTIONS = 20_000  # the largest budget of a stripe search, whose gain ends far earlier
+# The most predictions of each network in a search for stripes that follow the scene, by the value of the key `stripes`.
+SCENE_BUDGETS: Mapping[object, int] = {"scene": 300, "wide": 470}
 # The approximate number of predictions in the search among plain stripes, without those of the five clean pairs.
 QUICK_PREDICTIONS = 60
 

@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Callable, Hashable, Iterable, Sequence
-from copy import copy
 from functools import lru_cache, partial
 from statistics import fmean
 from typing import Any, NamedTuple
@@ -18,7 +17,6 @@ from supcore.metrics import bad_pixels, d1_error, valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.passes import Passes
-from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.device import upload
 
 BAND_HEIGHT = 48  # the minimum height in px of a band in a composite pair; in narrower bands, seams would dominate
@@ -35,13 +33,6 @@ class SearchPair(NamedTuple):
     left: Tensor
     right: Tensor
     reference: Tensor
-
-    def _moved(self, pixels: int) -> SearchPair:
-        """Return the scene with its right view shifted left by ``pixels``, which increases every disparity equally."""
-        width = self.right.shape[3]
-        columns = (torch.arange(width, device=self.right.device) + pixels).clamp(0, width - 1)
-        reference = torch.where(valid_pixels(self.reference), self.reference + pixels, 0)
-        return SearchPair(self.left, self.right[..., columns], reference)
 
 
 class SearchContext:
@@ -112,16 +103,6 @@ class SearchContext:
         if not valid_pixels(self.pairs[index].disparity).any():
             return reference
         return repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
-
-    def _moved(self, pixels: Sequence[int]) -> SearchContext:
-        """Return a copy in which the right view of each pair is shifted by the corresponding entry of ``pixels``."""
-        moved = copy(self)
-        moved._on_device = {index: self._pair(index)._moved(move) for index, move in enumerate(pixels)}
-        return moved
-
-    def sup(self, tiles: Tensor) -> StereoPerturbation:
-        """Create a perturbation from 2×3×h×w tiles, with the image size and epsilon of these scenes."""
-        return StereoPerturbation.from_tiles(tiles[0], tiles[1], self.size, self.epsilon).to(self.network.device)
 
     def error(self, tiles: Tensor, mix: Mix) -> float:
         """Return the D1 of a composite pair under 2×3×h×w tiles, in percent; see ``with_margin``."""

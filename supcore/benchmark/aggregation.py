@@ -20,7 +20,7 @@ from supcore.evaluation.sup_names import epsilon_text, size_text
 from supcore.metrics import valid_pixels, wrong_pixels
 
 OWN = (STRIPES, WHITE_BOX)
-ATTACK_NAMES = {WHITE_BOX: "white-box SUP", STRIPES: "stripes"}
+ATTACK_NAMES = {WHITE_BOX: "white-box SUP", STRIPES: "stripes", CLEAN: "no perturbation"}
 CONSTANTS = 400  # the maximum number of disparities tried as a constant map; they are at least 0.5 px apart
 
 Winners = dict[FoldAttacks, PoolEntry]
@@ -39,7 +39,7 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         size_text(entry.sup(fold_attacks.image_size).size, fold_attacks.image_size)
         for fold_attacks, entry in best.items()
     ]
-    as_newcomer = winners(contests, contests[0].counts_for_newcomer)
+    as_newcomer = winners(contests, partial(is_ranked, contests))
     transferred = transferred_errors(contests, made_on)
 
     row: BenchmarkResult = {
@@ -54,7 +54,8 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         "worst_as_newcomer": _errors(as_newcomer).mean,
         "worst_as_newcomer_ci": _interval(_errors(as_newcomer)),
         "convergence": _convergence(contests),
-        "found": found_error(contests),
+        "ascent": _ascent(contests),
+        "found": error_among(contests, lambda entry: entry.source in OWN),
         "found_blind": _errors({fold_attacks: fold_attacks.favorite for fold_attacks in contests}).mean,
         "clean": None,
         "clean_bad1": None,
@@ -67,7 +68,7 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
         "proofs": [_proof(fold_attacks, entry) for fold_attacks, entry in best.items()],
         "curve": [_point(epsilon, chosen) for epsilon, chosen in winners_by_epsilon(contests).items()],
     }
-    in_scene = winners(contests, lambda entry: any(fold_attacks._follows_scene(entry) for fold_attacks in contests))
+    in_scene = winners(contests, lambda entry: any(entry in fold_attacks.in_scene for fold_attacks in contests))
     row["scene_stripes"] = _errors(in_scene).mean
     if CLEAN in contests[0].controls:
         clean = _joined([fold_attacks.controls[CLEAN] for fold_attacks in contests])
@@ -76,9 +77,23 @@ def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkRe
     return row
 
 
-def found_error(contests: Sequence[FoldAttacks]) -> float:
-    """Return D1 in percent under each fold's strongest perturbation that was generated in this run."""
-    return _errors(winners(contests, lambda entry: entry.source in OWN)).mean
+def error_among(contests: Sequence[FoldAttacks], counts: Callable[[PoolEntry], bool]) -> float:
+    """Return D1 in percent under each fold's strongest perturbation among those that satisfy ``counts``."""
+    return _errors(winners(contests, counts)).mean
+
+
+def is_ranked(contests: Sequence[FoldAttacks], entry: PoolEntry) -> bool:
+    """Return whether a perturbation counts for the error that a leaderboard ranks."""
+    return any(fold_attacks.counts_for_newcomer(entry) for fold_attacks in contests)
+
+
+def _ascent(contests: Sequence[FoldAttacks]) -> dict[str, int]:
+    """Return the effort of the gradient attacks of all folds: their steps, their starts, and the largest batch."""
+    efforts = [{"steps": 0, "starts": 0, "batch": 0}]
+    for fold_attacks in contests:
+        efforts += fold_attacks.ascents
+    totals = {key: sum(effort[key] for effort in efforts) for key in ("steps", "starts")}
+    return totals | {"batch": max(effort["batch"] for effort in efforts)}
 
 
 def _convergence(contests: Sequence[FoldAttacks]) -> Convergence | None:
@@ -188,8 +203,10 @@ def _proof(fold_attacks: FoldAttacks, entry: PoolEntry) -> Proof:
 
 def _in_words(entry: PoolEntry) -> str:
     """Describe the origin of a perturbation in words."""
-    if entry.source in OWN:
+    if entry.source in ATTACK_NAMES:
         return ATTACK_NAMES[entry.source]
+    if entry.header.get("continues"):
+        return f"pool: {entry.header['continues']}, continued"
     if entry.header.get("attack") not in OWN:
         return f"pool: {entry.name}"
     kind = "stripes" if entry.header["attack"] == STRIPES else "SUP"

@@ -15,14 +15,14 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.attack.stripe.stripe_patterns import fixed_stripes
-from supcore.attack.stripe.stripes import draw_stripes
+from supcore.attack.stripe.plain_stripes import fixed_stripes
 from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX, is_far_ahead
 from supcore.errors import NoGradientError, NotFiniteError
 from supcore.evaluation.shifted_view_check import MOST_LAGGING, predict, predict_each
 from supcore.networks import StereoNetwork
 from supcore.networks.finite_differences import slope_ratios
 from supcore.networks.passes import Passes
+from supcore.perturbation.stripes import draw_stripes
 from supcore.utils.runtime.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255

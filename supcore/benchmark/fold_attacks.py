@@ -2,22 +2,23 @@
 
 import hashlib
 import math
-from collections.abc import Collection, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
+import torch
 from torch import Tensor
 
-from supcore.attack.options import DECIDED_ERROR, Convergence
+from supcore.attack.options import DECIDED_ERROR, FIRST_ROUND, Convergence, multistart_rounds
 from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import race_stripes, stripe_predictions
-from supcore.attack.sup.convergence import FIRST_ROUND
+from supcore.attack.stripe.texture_search import race_textures
+from supcore.attack.sup.multistart import Scope
+from supcore.attack.sup.starts import one_period
 from supcore.benchmark.attacks import EPSILON, EPSILONS
-from supcore.benchmark.continued_attack import continue_attack, further_steps
 from supcore.benchmark.folds import Fold
 from supcore.benchmark.measurements import STRIPES, WHITE_BOX, controls, evaluation_target, reference_for
 from supcore.benchmark.pairs import LARGE, image_size_of
@@ -25,10 +26,11 @@ from supcore.benchmark.pool import POOL, PoolEntry
 from supcore.benchmark.progress import PassCost
 from supcore.benchmark.run_state import RunState
 from supcore.benchmark.screening.elimination import errors_above
-from supcore.benchmark.screening.gradient import further_starts, gradient_passes, race_gradients, refine_scene_stripes
-from supcore.benchmark.screening.waves import race_textures
+from supcore.benchmark.screening.matching_costs import has_matching_costs, mislead_costs
+from supcore.benchmark.white_box import JUDGED, SHORT_STEPS, continue_attack, further_steps, short_attack
 from supcore.errors import NoGradientError, NotFiniteError
-from supcore.evaluation.pair_hashes import HEADER
+from supcore.evaluation.columns import CLEAN
+from supcore.evaluation.pair_hashes import HEADER, recorded_hashes
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
@@ -36,8 +38,7 @@ from supcore.networks.acceleration import networks_of_library
 from supcore.networks.guard.network import GuardedNetwork
 from supcore.networks.spec.architecture import Architecture
 from supcore.perturbation.compact import Wave, packed
-from supcore.utils.runtime.device import forked_random_state
-from supcore.utils.runtime.seeding import derived_seed, numpy_generator
+from supcore.utils.runtime.seeding import numpy_generator
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 # The numbers of perturbations that are evaluated on all test pairs of a fold, at an effort of 1.
@@ -55,7 +56,6 @@ SMALL_NETWORK = 100_000
 THOROUGH = 2  # multiplies the pairs and the survivors of the screening at smaller epsilons while the error is low
 MOST_DRAWN_PIXELS = 5_000_000  # the maximum pixels per view, summed over the perturbations that are in memory at once
 WITHOUT_GRADIENTS = 1.5  # multiplies the effort for networks without gradients, which are attacked only by search
-JUDGED = 4  # the number of composite training pairs on which the best results of the two stages are compared
 
 
 class Effort(NamedTuple):
@@ -118,6 +118,8 @@ class FoldAttacks:
         errors: the errors under each perturbation that was evaluated on all test pairs, in the order of evaluation.
         favorite: the perturbation generated in this run that is strongest on the training pairs.
         convergence: why the attacks have ended; None if the error is low and no gradient could continue them.
+        in_scene: the stripes that follow the scene.
+        ascents: the effort of each gradient attack, see :class:`~supcore.attack.sup.multistart.Outcome`.
     """
 
     favorite: PoolEntry
@@ -130,10 +132,9 @@ class FoldAttacks:
         self.controls: dict[str, Errors] = {}
         self.errors: dict[PoolEntry, Errors] = {}
         self.convergence: Convergence | None = None
-        self._continued: list[PoolEntry] = []  # the result of the continued attack, if it is stronger than its start
-        self._further: list[PoolEntry] = []  # the perturbations from the additional initializations
-        self._in_scene: list[PoolEntry] = []  # the stripes that follow the scene, and their refinement
-        self._broad: list[PoolEntry] = []  # those of them that the wide search has found
+        self.in_scene: list[PoolEntry] = []
+        self.ascents: list[dict[str, int]] = []
+        self._for_newcomer: list[PoolEntry] = []  # the continuations of perturbations that other weights have produced
         self._network = network
         self._effort = effort
         self._run = run
@@ -142,94 +143,103 @@ class FoldAttacks:
         self._tested = SearchContext(network, fold.tested, EPSILON, with_margin=False, as_evaluated=True)
 
     def attack(self) -> None:
-        """Search for stripes on the training pairs, refine them by gradients or sums of waves, and test the best."""
+        """Search for stripes on the training pairs, follow them with gradients or sums of waves, and test the best."""
         effort = self._effort
         context = SearchContext(self._network, self.fold.attacked, EPSILON)
-
-        numbers = self._once("stripes", partial(race_stripes, context, effort.stripes, self._generator("stripes")))
-        waves = [Wave(*wave) for wave in numbers]
-        finalists = [
-            self._found(STRIPES, [wave]) for wave in waves[: scale_by_effort(STRIPE_FINALISTS, effort.finalists)]
-        ]
-
-        # The second stage is initialized with the stripes, which also remain candidates themselves.
-        count = scale_by_effort(SECOND_FINALISTS, effort.finalists)
-        if effort.gradients:
-            search = partial(race_gradients, context, waves, effort.gradients, self._generator("gradients"))
-            refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", search)[:count]]
-        else:
-            search_sums = partial(race_textures, context, waves, effort.stripes, self._generator("textures"))
-            sums = self._once("sums of stripes", search_sums)[:count]
-            refined = [self._found(STRIPES, list(map(Wave._make, parts))) for parts in sums]
-        (self.favorite,) = self._strongest("comparison of both", context, [finalists[0], refined[0]], [(JUDGED, 1)])
-        finalists += refined
-
-        self.controls = self._errors_under_controls()
-        self._measure("its own perturbations", finalists)
-
-        # The additional initializations run last and replace no finalist, so they can only raise the worst error.
-        if effort.gradients:
-            starts = partial(further_starts, context, effort.gradients, self._generator("further starts"))
-            self._further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
-            self._measure("the further starts", self._further)
-        with self._own_random_numbers("scene stripes"):
-            self._follow_scene(context)
-
-    def _follow_scene(self, context: SearchContext) -> None:
-        """Search for stripes that follow the scene, refine the strongest by gradients, and test the results."""
-        effort = self._effort
-        profile = self._once("profile of the scene", context.profile)
-        search = partial(race_stripes, context, effort.stripes, self._generator("scene stripes"), profile)
-        waves = [Wave(*wave) for wave in self._once("stripes that follow the scene", search)]
+        waves = self._race("stripes", context)
+        finalists = [self._found(STRIPES, [wave]) for wave in waves[: self._count(STRIPE_FINALISTS)]]
+        leaders = finalists[:1]
 
         # These stripes are stored as signs, because the stored form of a wave has no profile.
-        for wave in waves[: scale_by_effort(_SCENE_FINALISTS, effort.finalists)]:
-            self._in_scene.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
-        if effort.gradients:
-            generator = self._generator("refined scene stripes")
-            refine = partial(refine_scene_stripes, context, waves[0], profile, effort.gradients, generator)
-            self._in_scene.append(self._found(WHITE_BOX, self._once("refined stripes that follow the scene", refine)))
-        self._measure("stripes that follow the scene", self._in_scene)
+        profile = self._once("profile of the scene", context.profile)
+        for name, wide in (("scene stripes", False), ("wide scene stripes", True)):
+            strongest = self._race(name, context, profile, wide)[: self._count(_SCENE_FINALISTS)]
+            found = [self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)) for wave in strongest]
+            leaders.append(found[0])
+            self.in_scene += found
+        (stripes,) = self._strongest("comparison of the stripes", context, leaders, [(JUDGED, 1)])
 
-        # Search among broad stripes separately, so that the results above do not depend on this search.
-        generator = self._generator("wide scene stripes")
-        search = partial(race_stripes, context, effort.stripes, generator, profile, wide=True)
-        waves = [Wave(*wave) for wave in self._once("broad stripes that follow the scene", search)]
-        for wave in waves[: scale_by_effort(_SCENE_FINALISTS, effort.finalists)]:
-            self._broad.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
-        self._in_scene += self._broad
-        self._measure("broad stripes that follow the scene", self._broad)
+        if effort.gradients:
+            steps = scale_by_effort(SHORT_STEPS, effort.gradients)
+            start = one_period(stripes.tiles(self.image_size))
+            result = self._ascent("gradients", partial(short_attack, self._network, start, self.fold, steps, self._run))
+            second = [] if result is None else [self._found(WHITE_BOX, result["tiles"])]
+            if has_matching_costs(self._network):
+                mislead = partial(mislead_costs, context, math.sqrt(effort.gradients), self._generator("costs"))
+                second += [self._found(WHITE_BOX, tiles) for tiles in self._once("matching costs", mislead)]
+        else:
+            search = partial(race_textures, context, waves, effort.stripes, self._generator("textures"))
+            sums = self._once("sums of stripes", search)[: self._count(SECOND_FINALISTS)]
+            second = [self._found(STRIPES, list(map(Wave._make, parts))) for parts in sums]
+        (self.favorite,) = self._strongest("comparison of both", context, [stripes, *second[:1]], [(JUDGED, 1)])
+
+        self.controls = self._errors_under_controls()
+        self._measure("its own perturbations", [*finalists, *self.in_scene, *second])
+
+    def _race(
+        self, name: str, context: SearchContext, profile: Sequence[float] | None = None, wide: bool = False
+    ) -> list[Wave]:
+        """Screen stripes, and return the strongest first."""
+        search = partial(race_stripes, context, self._effort.stripes, self._generator(name), profile, wide=wide)
+        return [Wave(*wave) for wave in self._once(name, search)]
+
+    def _ascent(
+        self, name: str, attack: Callable[[dict[str, Any]], dict[str, Any]], content: str = ""
+    ) -> dict[str, Any] | None:
+        """Run a gradient attack once, and record its effort. Return None, after a warning, if it has no gradient."""
+        try:
+            result = self._run.once_with_state(f"{name}, fold {self.fold.number}", attack, content)
+        except (NoGradientError, NotFiniteError) as error:
+            report_failed_checks(FailedCheck(f"an attack with gradients is left out, because {error}"))
+            return None
+        self.ascents.append(result["effort"])
+        return result
 
     def converge(self, is_decided: bool) -> None:
-        """Continue the strongest perturbation of :meth:`attack` until the error is decided or has stopped growing.
+        """Continue the strongest perturbation that a leaderboard ranks, and then any other that is still stronger.
 
         Args:
-            is_decided: whether the error over all folds is already so high that no fold needs a longer attack.
+            is_decided: whether the error over all folds is already so high that one round suffices for every fold.
         """
-        strongest = self._winner(self.errors)
-        if is_decided or self.errors[strongest].mean > DECIDED_ERROR:
+        ranked = self._winner([entry for entry in self.errors if self.counts_for_newcomer(entry)])
+        is_decided = is_decided or self.errors[ranked].mean > DECIDED_ERROR
+        if is_decided:
             self.convergence = "decided"
-            return
         if not self._effort.gradients:
             return
         if self._effort.further_steps < FIRST_ROUND:
-            self.convergence = "growing"
+            self.convergence = self.convergence or "growing"
             return
 
-        sup = strongest.sup(self.image_size)
-        attack = partial(continue_attack, self._network, sup, self.fold, self._effort.further_steps, self._run)
-        # The pairs are hashed only now, so that a network with a high error never reads them.
-        content = f"{strongest.digest} {self.fold.trained_digest()}"
-        with self._own_random_numbers("continuation"):
-            try:
-                result = self._run.once_with_state(f"continued attack, fold {self.fold.number}", attack, content)
-            except (NoGradientError, NotFiniteError) as error:
-                report_failed_checks(FailedCheck(f"the attack is not continued, because {error}"))
-                return
-            self.convergence = result["convergence"]
-            if result["tiles"] is not None:
-                self._continued = [self._found(WHITE_BOX, result["tiles"], self.fold.trained_hashes)]
-                self._measure("the continued attack", self._continued)
+        convergence = self._continue("continued attack", ranked, "candidate" if is_decided else "long rounds")
+        self.convergence = self.convergence or convergence
+        strongest = self._winner(self.errors)
+        if not self.counts_for_newcomer(strongest):
+            self._continue("continued proof", strongest, "candidate")
+
+    def _continue(self, name: str, entry: PoolEntry, scope: Scope) -> Convergence | None:
+        """Take long rounds from a perturbation, and test the result if it is stronger."""
+        fold, steps = self.fold, self._effort.further_steps
+        if self.convergence == "decided":  # one round would not repay the reading of further pairs
+            fold, steps = replace(fold, trained=fold.attacked, trained_samples=()), FIRST_ROUND
+        tiles = one_period(entry.tiles(self.image_size))
+        stage = f"{name}, fold {self.fold.number}"
+        attack = partial(continue_attack, self._network, tiles, fold, steps, scope, stage, self._run)
+        result = self._ascent(name, attack, f"{entry.digest} {steps} {fold.trained_digest()}")
+        if result is None:
+            return None
+        if result["tiles"] is not None:
+            found = self._found(WHITE_BOX, result["tiles"], fold.trained_hashes if fold is self.fold else None)
+            if result["is_derived"] and entry.source not in (STRIPES, WHITE_BOX):
+                # The result belongs to the pool, and inherits the pairs that its origin has seen.
+                seen = list(dict.fromkeys([*found.header[HEADER], *recorded_hashes(entry.header)]))
+                header = found.header | {HEADER: seen, "continues": entry.name}
+                found = PoolEntry(f"{entry.name}-continued", POOL, found.tensors, header)
+                if self.counts_for_newcomer(entry):
+                    self._for_newcomer.append(found)
+            self._measure(f"the {name}", [found])
+        convergence: Convergence = result["convergence"]
+        return convergence
 
     def try_pool(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry], whole: bool) -> None:
         """Evaluate the fixed SUPs, the required perturbations, and the best others of the pool.
@@ -255,11 +265,10 @@ class FoldAttacks:
     def try_smaller_epsilons(self, shipped: Sequence[PoolEntry], required: Sequence[PoolEntry], thorough: bool) -> None:
         """Scale the strongest perturbations, the best of a screening and the required ones down, and evaluate them."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
-        raced = self._raced()
-        winners = [self._winner(raced), self._winner([*raced, *self._further])]
-        overall_winner = self._winner(list(self.errors))
+        own = [entry for entry in self.errors if entry.source in (STRIPES, WHITE_BOX)]
+        winners = [self._winner(own), self._winner(self.errors)]
         factor = self._effort.finalists * (THOROUGH if thorough else 1)
-        field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
+        field = self._untried([entry.at(EPSILON) for entry in (*self.errors, *shipped)], also_measured=True)
         between = {entry.at(fmean(smaller)): entry for entry in field}
         first_round = [(scale_by_effort(1, factor), scale_by_effort(SMALLER_SEMIFINALISTS, factor))]
         leaders = self._strongest("race at smaller epsilons", self._tested, list(between), first_round)
@@ -268,14 +277,16 @@ class FoldAttacks:
             finalists = self._strongest(
                 f"race at {epsilon}", self._tested, semifinalists, [(scale_by_effort(2, factor), 1)]
             )
-            rescaled = [entry.at(epsilon) for entry in (*winners, *self._continued, *required)]
+            rescaled = [entry.at(epsilon) for entry in (*winners, *required)]
             self._measure(f"epsilon {epsilon}", [*rescaled, *finalists])
-            with self._own_random_numbers(f"scene stripes at {epsilon}"):
-                self._measure(f"stripes that follow the scene at epsilon {epsilon}", [overall_winner.at(epsilon)])
 
-    def _follows_scene(self, entry: PoolEntry) -> bool:
-        """Return whether a perturbation consists of this run's stripes that follow the scene, or refines them."""
-        return entry in self._in_scene
+        # No perturbation is within every epsilon, and weak ones can lower the error.
+        if CLEAN in self.controls:
+            weakest = [errors.mean for entry, errors in self.errors.items() if entry.epsilon <= min(EPSILONS)]
+            if max(weakest) < self.controls[CLEAN].mean:
+                zero = {view: torch.zeros(3, 1, 1) for view in ("left", "right")}
+                header = {**self._origin, "epsilon": min(EPSILONS), "image_size": list(self.image_size), HEADER: []}
+                self.errors[PoolEntry(CLEAN, CLEAN, zero, header)] = self.controls[CLEAN]
 
     @cached_property
     def counted(self) -> list[int]:
@@ -288,7 +299,7 @@ class FoldAttacks:
     def counts_for_newcomer(self, entry: PoolEntry) -> bool:
         """Return whether a perturbation is generated in this run, a fixed pattern, or optimized on other weights."""
         is_fixed = "pattern" in entry.header and "start" not in entry.header
-        if entry.source in (STRIPES, WHITE_BOX) or is_fixed:
+        if entry.source in (STRIPES, WHITE_BOX, CLEAN) or is_fixed or entry in self._for_newcomer:
             return True
         members = entry.header.get("ensemble")
         return all(map(self._is_other_network, members if isinstance(members, list) else [entry.header]))
@@ -311,7 +322,7 @@ class FoldAttacks:
         measured = 3 + sum(entry.source != POOL for entry in pool)
         measured += len(EPSILONS) * len(self._untried([entry.at(EPSILON) for entry in required]))
         measured += scale_by_effort(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
-        measured += 2 * scale_by_effort(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
+        measured += 2 * scale_by_effort(_SCENE_FINALISTS, effort.finalists)
         predictions = 3 * stripe_predictions(effort.stripes)  # constant stripes, and two searches in the scene
         predictions += len(pool) + scale_by_effort(POOL_SEMIFINALISTS, effort.finalists**2)
         if whole:  # many perturbations are eliminated early, so count only half of the predictions
@@ -322,9 +333,11 @@ class FoldAttacks:
         measured += 2 * smaller
         second_stage = PassCost(stripe_predictions(effort.stripes))
         if effort.gradients:
-            second_stage = PassCost(*gradient_passes(effort.gradients))
+            steps = scale_by_effort(SHORT_STEPS, effort.gradients)
+            validations = sum(starts for starts, _ in multistart_rounds(steps).values())
+            second_stage = PassCost(JUDGED * validations + len(self.fold.attacked), steps)
         return PassCost(
-            predictions + second_stage.predictions + 2 * JUDGED + measured * len(self.fold.tested),
+            predictions + second_stage.predictions + 5 * JUDGED + measured * len(self.fold.tested),
             second_stage.gradients,
         )
 
@@ -332,17 +345,12 @@ class FoldAttacks:
         """Return the predictions for the whole pool if the error is low, when hardly any entry is eliminated early."""
         return len(self._untried([entry.at(EPSILON) for entry in shipped])) * len(self.fold.tested)
 
-    def _raced(self) -> list[PoolEntry]:
-        """Return the tested perturbations that may influence later screenings: all but those of the added attacks."""
-        return [entry for entry in self.errors if entry not in self._further and entry not in self._in_scene]
+    def _count(self, finalists: int) -> int:
+        return scale_by_effort(finalists, self._effort.finalists)
 
     def _winner(self, entries: Collection[PoolEntry]) -> PoolEntry:
         """Return the strongest of those ``entries`` that were tested. Ties favor the one that was tested first."""
         return max((entry for entry in self.errors if entry in entries), key=lambda entry: self.errors[entry].mean)
-
-    def _own_random_numbers(self, name: str) -> AbstractContextManager[None]:
-        """Return a context in which a stochastic network does not consume the random numbers of the other attacks."""
-        return forked_random_state(self._network.device, derived_seed(self._run.seed, self.fold.number, name))
 
     def _found(self, source: str, pattern: list[Wave] | Tensor, hashes: list[str] | None = None) -> PoolEntry:
         """Create an entry with a complete file header for a perturbation that was optimized on the pairs ``hashes``.
@@ -397,13 +405,12 @@ class FoldAttacks:
 
     def _measure_stronger(self, name: str, entries: Sequence[PoolEntry]) -> None:
         """Store the errors of entries that beat the best result so far, ignoring pool SUPs made for these weights."""
-        raced = self._raced()
-        of_newcomer = [self.errors[entry] for entry in raced if self.counts_for_newcomer(entry)]
+        of_newcomer = [errors for entry, errors in self.errors.items() if self.counts_for_newcomer(entry)]
         best = max(of_newcomer, key=lambda errors: errors.mean)
         # Start with the pairs that are hardest to attack, because they eliminate weak perturbations soonest.
         stages = [[index] for _, index in sorted(zip(best.d1, self.counted, strict=True))]
         measure = partial(self._errors_above, entries, stages, best.mean)
-        self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *raced]))
+        self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *self.errors]))
 
     def _errors_above(
         self, entries: Sequence[PoolEntry], stages: Sequence[list[int]], limit: float = -1

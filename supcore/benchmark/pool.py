@@ -135,7 +135,9 @@ def shipped_entries() -> list[PoolEntry]:
                 continue
             entry = read_entry(file, sources.get(file.stem, POOL))
             if file.stem == "sup":  # all SUPs of a stored run have this file name, so results need a distinct name
-                entry = replace(entry, name=f"{entry.header['source']}_{file.parent.name}")
+                source = entry.header["source"]  # it begins with the architecture
+                header = entry.header | {"network": source.partition("_")[0]}
+                entry = replace(entry, name=f"{source}_{file.parent.name}", header=header)
             entries.append(entry)
     for period, offset in _HORIZONTAL:
         pattern = {"period": period, "offset": offset}

@@ -78,6 +78,7 @@ class BenchmarkResult(Point, total=False):
     command: _Text
     seed: int
     effort: float
+    ascent: dict[str, int]
     pool: _Text
     n_images: int
     n_sups: int

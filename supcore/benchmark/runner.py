@@ -83,8 +83,8 @@ def benchmark(
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
     Every network is tested with stripes and with a pool of the strongest known perturbations. A network with gradients
-    is also attacked with white-box SUPs and with per-image Auto-PGD. While the error is below 50 %, the strongest
-    attack is continued until it stops growing. All attacks change pixel values by at most 0.02.
+    is also attacked with white-box SUPs and with per-image Auto-PGD. The strongest attack is continued: for one
+    round above 50 %, and otherwise until it stops growing. All attacks change pixel values by at most 0.02.
 
     Args:
         network: the network to test. Its weights and batch-norm statistics do not change.
@@ -117,6 +117,7 @@ def benchmark(
           weights, with its interval ``worst_as_newcomer_ci``. A leaderboard ranks this error;
         - ``convergence``: ``decided`` if the error exceeds 50 %, ``converged`` if it has stopped growing, ``growing``
           if the limit on the steps ended the attack, and None if no gradient could continue it;
+        - ``ascent``: the ``steps`` and ``starts`` of ``multistart`` in all folds, and its largest ``batch``;
         - ``proofs``: for each fold, the ``file`` of the strongest perturbation, and its ``d1`` and ``bad1``;
         - ``curve``: for each ``epsilon`` of 0.005, 0.01 and 0.02, its ``worst``, ``worst_ci`` and ``proofs``;
         - ``pool``: ``measured`` if the whole pool was evaluated at 0.02, or ``raced`` if it was screened, which may
@@ -128,8 +129,7 @@ def benchmark(
         - ``white_box``: the largest error under a white-box SUP; None for a network without gradients;
         - ``transfer``: the mean error under the SUPs optimized on other networks;
         - ``waves``: the error under the strongest universal stripes;
-        - ``scene_stripes``: the error under the stripes that follow the scene, or under their refinement with
-          gradients. Results that were measured without this attack lack the entry;
+        - ``scene_stripes``: the error under the stripes that follow the scene;
         - ``per_image``: the error under the stronger of per-image Auto-PGD and stripes, on only ``per_image_pairs`` of
           the pairs. Compare it with ``worst_on_per_image_pairs``. ``per_image_bound`` covers all pairs, using the
           strongest attack on each pair;

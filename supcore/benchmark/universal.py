@@ -12,7 +12,8 @@ from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.benchmark.aggregation import (
     OWN,
     constant_error,
-    found_error,
+    error_among,
+    is_ranked,
     outcome,
     transferred_errors,
     winners,
@@ -109,18 +110,18 @@ class UniversalAttacks:
         network = self._network
         for fold_attacks in self._contests:
             fold_attacks.attack()
-        is_decided = found_error(self._contests) > DECIDED_ERROR
-        for fold_attacks in self._contests:
-            fold_attacks.converge(is_decided)
 
         # While the error is low, a perturbation that a screening misses could change a conclusion.
-        is_thorough = found_error(self._contests) <= DECIDED_ERROR and self._effort >= LEAST_EFFORT
+        found = error_among(self._contests, lambda entry: entry.source in OWN)
+        is_thorough = found <= DECIDED_ERROR and self._effort >= LEAST_EFFORT
         if is_thorough:
             self._progress.added["the whole pool"] = PassCost(self._further_predictions())
         whole_pool = self._whole_pool or is_thorough
         for fold_attacks in self._contests:
             fold_attacks.try_pool(self._shipped, self._required, whole_pool)
+        is_decided = error_among(self._contests, partial(is_ranked, self._contests)) > DECIDED_ERROR
         for fold_attacks in self._contests:
+            fold_attacks.converge(is_decided)
             fold_attacks.try_smaller_epsilons(self._shipped, self._required, is_thorough)
 
         row = outcome(self._contests, made_on=network.architecture)

@@ -3,15 +3,15 @@
 from supcore.errors import SupError
 
 # The names of the protocol's versions, by their numbers. Results and checkpoints contain these names.
-PROTOCOLS = {2: "supcore benchmark 2", 3: "supcore benchmark 3", 4: "supcore benchmark 4"}
+PROTOCOLS = {number: f"supcore benchmark {number}" for number in (2, 3, 4, 5)}
 # The only version that is run. Add a version whenever a change affects the measured errors, and enter the previous one
 # in `LAST_RELEASES`. Unless it is in `SAME_TEST`, keep its stored results under the name from `stored_table`.
-PROTOCOL = 4
+PROTOCOL = 5
 VERSION = PROTOCOLS[PROTOCOL]
 # For each version that is no longer run, the last release of supcore that runs it.
-LAST_RELEASES = {2: "0.13.0", 3: "0.13.0"}
+LAST_RELEASES = {2: "0.13.0", 3: "0.13.0", 4: "0.14.0"}
 # The versions that differ only in the strength of their attacks, so that their results can be shown in one table.
-SAME_TEST = frozenset({PROTOCOLS[3], VERSION})
+SAME_TEST = frozenset({PROTOCOLS[3], PROTOCOLS[4], VERSION})
 
 
 def check_protocol(protocol: int) -> None:

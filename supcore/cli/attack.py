@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
@@ -12,13 +13,17 @@ from click.core import ParameterSource
 
 from supcore.attack.options import (
     DECIDED_ERROR,
+    FIRST_ROUND,
+    MOST_FURTHER_STEPS,
+    MOST_PREDICTIONS,
     MULTISTART_STEPS,
-    OPTIMIZERS,
+    REMOVED_OPTIMIZERS,
     RULES_WITHOUT_ALPHA,
     SEARCHED_PAIRS,
     Goal,
     StepRule,
     SupOptions,
+    removed_optimizer_text,
 )
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
@@ -37,6 +42,8 @@ from supcore.cli.common.options import (
     unfinished_work,
 )
 from supcore.cli.common.streams import log_line, pluralize, say_written
+from supcore.errors import SupError
+from supcore.utils.validation.limits import MOST_STEPS
 
 if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
@@ -47,7 +54,22 @@ if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
 # The default number of network predictions in a stripe search.
 STRIPE_PREDICTIONS = 400
 # The parameter names of the options that apply only to gradient-based attacks.
-GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
+GRADIENT_OPTIONS = ("steps", "continued_steps", "step_rule", "alpha", "batch", "shift", "scale")
+# The default number of steps of `spectral` and `clip`, and the most steps between two of their validations.
+STEPS_OF_ONE_START = 20
+INTERVAL_OF_ONE_START = 10
+# Checkpoints of `multistart` must match this interval. It also validates after each round.
+INTERVAL_OF_MULTISTART = 50
+
+
+class OptimizerChoice(click.Choice[str]):
+    """The name of an optimizer. A removed name is answered with its replacement."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """Return the name, if it is valid."""
+        if value in REMOVED_OPTIMIZERS:
+            self.fail(removed_optimizer_text(value), param, ctx)
+        return super().convert(value, param, ctx)
 
 
 @click.command(
@@ -79,7 +101,7 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
     type=Size(square=True),
     default="64",
     help="Size of the tile that is repeated over each image: one number for a square tile, HxW, or full for the whole "
-    "image. [default: 64; with --step-rule two_stage, 64 px wide and as tall as the images]",
+    "image. [default: 64]",
 )
 @click.option(
     "--crop-size",
@@ -90,27 +112,34 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
     "--steps",
     type=click.IntRange(1),
     help="Fixed number of optimization steps, for all initializations together. [default: with multistart, "
-    f"{MULTISTART_STEPS}, after which an untargeted attack continues until its error exceeds {DECIDED_ERROR:g} % or "
-    f"has stopped growing; with two_stage, {OPTIMIZERS['two_stage'].command_steps}; otherwise "
-    f"{OPTIMIZERS['spectral'].command_steps}]",
+    f"{MULTISTART_STEPS}, after which the attack continues until its error exceeds {DECIDED_ERROR:g} % or has stopped "
+    f"growing; otherwise {STEPS_OF_ONE_START}]",
+)
+@click.option(
+    "--continued-steps",
+    type=click.IntRange(FIRST_ROUND, MOST_STEPS),
+    default=MOST_FURTHER_STEPS,
+    show_default=True,
+    help="Limit on the steps that continue multistart. If the error is still growing at the limit, rerun the command "
+    "with a higher one to extend the attack.",
 )
 @click.option(
     "--step-rule",
-    type=click.Choice(get_args(StepRule)),
+    type=OptimizerChoice(get_args(StepRule)),
     help="Optimizer that updates the SUP. multistart optimizes several initializations, and keeps the one that is "
-    "strongest on up to eight held-out pairs. spectral is faster, but can end with a far weaker SUP. [default: "
-    "multistart, or sign if --alpha is given]",
+    "strongest on up to eight held-out pairs. spectral is faster, but can end with a far weaker SUP. clip is the "
+    "paper's optimizer. [default: multistart, or clip if --alpha is given]",
 )
 @click.option(
     "--alpha",
     type=click.FloatRange(0, min_open=True),
-    help=f"Step size of the optimizer. Not accepted by {', '.join(RULES_WITHOUT_ALPHA)}. [default: epsilon / 5]",
+    help="Step size of the optimizer clip. [default: epsilon / 5]",
 )
 @click.option(
     "--stripes",
-    type=click.IntRange(1),
+    type=click.IntRange(1, MOST_PREDICTIONS),
     metavar="N",
-    help="Search for the strongest stripe pattern instead of using gradients, with a budget of N network predictions. "
+    help="Search for the strongest stripe pattern instead of using gradients, with about N network predictions. "
     "Networks without gradients are always attacked in this way, by default with N = 400.",
 )
 @click.option(
@@ -136,6 +165,7 @@ def attack(
     tile: Any,
     crop_size: tuple[int, int] | None,
     steps: int | None,
+    continued_steps: int,
     alpha: float | None,
     step_rule: StepRule | None,
     stripes: int | None,
@@ -178,6 +208,10 @@ def attack(
         raise click.UsageError(f"--shift, --scale: {error}") from error
     if step_rule in RULES_WITHOUT_ALPHA and alpha is not None:
         raise click.UsageError(f"--alpha: the optimizer {step_rule} has no step size; remove --alpha")
+    if step_rule is None:
+        step_rule = "multistart" if alpha is None else "clip"
+    if is_given("continued_steps") and (steps or step_rule != "multistart"):
+        raise click.UsageError("--continued-steps: applies only to multistart without --steps; remove it")
 
     # Find the pairs and load the networks to attack.
     found = take_pair_options(network_arguments).pairs(network_arguments, to_attack=True)
@@ -192,12 +226,6 @@ def attack(
         image_size = whole_tiles(samples, (1, 1) if cuts_tiles_off else tile)
         samples = cropped(samples)
     pairs = StereoDataset(samples, image_size)
-
-    if step_rule is None:
-        step_rule = "multistart" if alpha is None else "sign"
-    optimizer = OPTIMIZERS[step_rule]
-    if optimizer.prefers_tall_tile and not is_given("tile"):
-        tile = (image_size[0], tile[1])
 
     # Initialize the SUP to zero, and collect the metadata for its file header.
     sup = StereoPerturbation(tile, image_size, epsilon)
@@ -216,18 +244,18 @@ def attack(
         return
 
     # All other networks are attacked with gradients.
-    if optimizer.uses_alpha:
+    if step_rule == "clip":
         alpha = alpha or epsilon / 5
-    # An optimizer with several rounds determines its own length, and also validates at the end of each round.
-    interval = optimizer.command_interval
-    if not optimizer.rounds:
-        steps = steps or optimizer.command_steps
-        interval = min(steps, interval)
+    interval = INTERVAL_OF_MULTISTART
+    if step_rule != "multistart":
+        steps = steps or STEPS_OF_ONE_START
+        interval = min(steps, INTERVAL_OF_ONE_START)
     options = SupOptions(
         alpha=alpha,
         step_rule=step_rule,
         batch=batch,
         steps=steps,
+        continued_steps=continued_steps,
         seed=seed,
         checkpoint_every=interval,
         target=goal,
@@ -295,18 +323,39 @@ def attack_by_gradients(
 
     checkpoint = unfinished_work(output)
     training, validation = training_and_validation(pairs, options, checkpoint)
+    header |= {"pairs": len(pairs), "seed": options.seed, "step_rule": options.step_rule}
+    earlier = growing_sup(output, sup, header) if options.continued_steps != MOST_FURTHER_STEPS else None
+    arguments = (model, sup, training, validation, options)
     with continuable(checkpoint):
-        result = optimize_sup(model, sup, training, validation, options, checkpoint=checkpoint, progress=report)
+        result = optimize_sup(*arguments, checkpoint=checkpoint, progress=report, earlier=earlier)
     if result.header:
         log_line(choice_note(result.header))
 
     header |= recorded_doubts()
-    header |= {"pairs": len(pairs), "seed": options.seed, "step_rule": options.step_rule}
     if options.alpha is not None:
         header["alpha"] = options.alpha
     sup.cpu().save(output, header)
-    checkpoint.unlink(missing_ok=True)
+    if result.header.get("convergence") == "growing":
+        log_line(f"Keeping {checkpoint}; to extend the attack, add --continued-steps {2 * options.continued_steps}")
+    else:
+        checkpoint.unlink(missing_ok=True)
     say_written(f"Wrote {output}. To compare it with noise on other pairs: supcore evaluate --sup {output} …")
+
+
+def growing_sup(output: Path, sup: StereoPerturbation, header: dict[str, Any]) -> StereoPerturbation | None:
+    """Return the SUP in ``output`` if the same attack has written it, and its error was still growing."""
+    from supcore.perturbation import StereoPerturbation
+    from supcore.utils.files.tensors import read_tensors
+
+    with suppress(SupError):  # any other file is replaced
+        _, stored = read_tensors(output, only_header=True)
+        is_same_attack = all(
+            stored.get(key) == header.get(key) for key in ("weights_hash", "weights", "target", "pairs", "seed")
+        )
+        if is_same_attack and stored.get("convergence") == "growing":
+            earlier = StereoPerturbation.load(output)
+            return earlier if (earlier.size, earlier.epsilon) == (sup.size, sup.epsilon) else None
+    return None
 
 
 def training_and_validation(
@@ -354,25 +403,21 @@ def attack_by_stripes(
 ) -> None:
     """Search for the strongest stripe pattern, and save it to ``output`` as a SUP."""
     from supcore.attack.stripe.resumable_search import search_stripes, searched_pairs
-    from supcore.attack.sup.optimization_state import refuse_removed_method
     from supcore.utils.runtime.progress import StepProgress
 
-    searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
-    log_line(f"Searching for stripes with {predictions} predictions on {pluralize(len(searched), 'pair')}")
+    searched = pluralize(len(searched_pairs(len(pairs))), "pair")
+    log_line(f"Searching for stripes with about {predictions} predictions on {searched}")
     checkpoint = unfinished_work(output)
-    refuse_removed_method(checkpoint)
-    is_fresh = not checkpoint.exists()
-    progress = StepProgress(predictions, "stripes", log_line, interval=len(searched), seconds=10, is_fresh=is_fresh)
-    models = model if isinstance(model, Sequence) else [model]
+    progress = StepProgress(
+        predictions, "stripes", log_line, seconds=10, unit="prediction", is_fresh=not checkpoint.exists()
+    )
     with continuable(checkpoint):
-        search = search_stripes(
-            models, sup, pairs, predictions, seed, checkpoint=checkpoint, progress=progress, crop_size=crop_size
+        found = search_stripes(
+            model, sup, pairs, predictions, seed, checkpoint=checkpoint, progress=progress, crop_size=crop_size
         )
     header |= {"pairs": len(pairs), "seed": seed} | recorded_doubts()
     sup.cpu().save(output, header)
     checkpoint.unlink(missing_ok=True)
-    log_line(
-        f"{len(search.attempts)} patterns tried with {search.predictions} predictions; the strongest reaches a D1 of "
-        f"{search.best.d1:.1f} % against the clean prediction"
-    )
+    error = found["search_error"]
+    log_line(f"After {found['predictions']} predictions, the strongest stripes cause an error of {error:.1f} %")
     say_written(f"Wrote {output}. To compare it with noise on other pairs: supcore evaluate --sup {output} …")

@@ -4,7 +4,7 @@ Each module handles one kind of file, and is called by the one function that rea
 never rewritten, because users share them, record their hashes, and keep them in read-only folders.
 
 - ``provenance``: metadata files
-- ``checkpoints``: the description of the job in a checkpoint
+- ``checkpoints``: the description of the job in a checkpoint, and the result of an unfinished attack
 - ``weights``: the name and the options of the network in a weights file
 - ``tables``: the result tables of studies
 

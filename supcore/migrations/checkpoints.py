@@ -1,4 +1,4 @@
-"""Make the job in a checkpoint of an earlier release comparable with the current job."""
+"""Make the job in a checkpoint of an earlier release comparable with the current job, and recover its result."""
 
 from typing import Any
 
@@ -16,6 +16,8 @@ def comparable_jobs(stored: Job, current: Job) -> tuple[Job, Job]:
     """
     if isinstance(stored.get("benchmark"), list) and stored["benchmark"][1:] == ["0.6.0.dev0"]:
         stored = stored | {"benchmark": stored["benchmark"][0]}
+    if "step_rule" in stored:
+        stored, current = _without_limit(stored), _without_limit(current)
     if "versions" in current:
         stored = {"versions": []} | stored  # the first version of each stage
     if (
@@ -46,6 +48,35 @@ def trains_on_all_pairs(stored: Job, pair_count: int, seed: int) -> bool:
         pair_count,
         seed,
     )
+
+
+def strongest_tiles(state: dict[str, Any]) -> Any:
+    """Return the strongest validated 2×3×h×w tiles in the checkpoint of a ``multistart`` up to 0.14.0."""
+    continued = state.get("continuation", {}).get("progress", {})
+    epsilon = state["job"]["epsilon"]  # the screening may exceed it
+    return continued.get("best", state["best"]).get("tiles", state["tiles"]).clamp(-epsilon, epsilon)
+
+
+def is_mutating_search(stored: Job) -> bool:
+    """Return whether a job is the search that ``stripes: N`` selected up to 0.14.0."""
+    return "stripes" in stored and not stored.keys() & {"race", "plain", "scene"}
+
+
+def strongest_waves(state: dict[str, Any]) -> Any:
+    """Return the rows, columns, shift and phase of each wave of the strongest pattern in such a search's checkpoint."""
+    attempts = state["attempts"]
+    complete = [attempt for attempt in attempts if len(attempt["errors"]) == len(attempts[0]["errors"])]
+    return max(complete, key=lambda attempt: sum(attempt["errors"]))["waves"]
+
+
+def _without_limit(stored: Job) -> Job:
+    """Return a SUP's job without the limit on its steps, which was a part of it up to 0.14.0."""
+    stored = {key: value for key, value in stored.items() if key != "continued_steps"}
+    rest = stored.get("rest", {})
+    if "attack" not in rest.get("params", {}):
+        return stored
+    attack = {key: value for key, value in rest["params"]["attack"].items() if key != "continued_steps"}
+    return stored | {"rest": rest | {"params": rest["params"] | {"attack": attack}}}
 
 
 def _without_steps(stored: Job) -> Job:

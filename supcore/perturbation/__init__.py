@@ -1,7 +1,8 @@
 """The stereoscopic universal perturbation (SUP), a pair of tiles repeated over any stereo pair, and its file formats.
 
 "The authors" are those of "Stereoscopic Universal Perturbations across Different Architectures and Datasets".
-``compact`` stores perturbations that consist only of signs or stripes in much smaller files.
+``compact`` stores perturbations that consist only of signs or stripes in much smaller files. ``stripes`` draws waves
+that repeat with the tiles, and ``unfinished`` reads the tiles in the checkpoint of an attack.
 """
 
 import io
@@ -15,10 +16,12 @@ from torch import Tensor
 
 from supcore.errors import SupError, sanitized
 from supcore.perturbation.compact import FORMAT, digest_of, unpacked
+from supcore.perturbation.unfinished import tiles_so_far
 from supcore.utils.files import atomic_path
 from supcore.utils.files.private_paths import without_private_paths
 from supcore.utils.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
 from supcore.utils.runtime.device import upload
+from supcore.utils.runtime.resume import is_checkpoint, read_checkpoint
 from supcore.utils.validation.inputs import PairCheck
 
 __all__ = ["StereoPerturbation"]
@@ -232,7 +235,7 @@ class StereoPerturbation:
         """Read a perturbation from a safetensors file with any suffix, or from a ``.pth`` file in the authors' format.
 
         Args:
-            path: the file.
+            path: the file. It may also be the checkpoint of an unfinished attack, whose tiles so far are read.
             image_size: (H, W). Defaults to the size stored in the file, or to 256×640 if the file stores no size, as is
                 the case for the published SUPs.
             epsilon: defaults to the value stored in the file. If the file stores none, epsilon is inferred from the
@@ -343,7 +346,9 @@ def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = Non
 
 
 def _read_authors_file(path: str | Path) -> _Content:
-    content = read_torch(path)
+    content = read_checkpoint(Path(path)) if is_checkpoint(path) else read_torch(path)
+    if isinstance(content, dict) and "job" in content:
+        return _of_checkpoint(path, content)
     try:
         left, right = (content[f"perturb{view}_state_dict"]["weights"].detach() for view in (0, 1))
         step, size, epsilon = (content.get(name) for name in ("train_step", "image_size", "epsilon"))
@@ -354,6 +359,17 @@ def _read_authors_file(path: str | Path) -> _Content:
             f"{path}: not a perturbation file (no perturb0_state_dict / perturb1_state_dict); choose a SUP file"
         ) from error
     return left, right, step if isinstance(step, int) else None, image_size, epsilon, None
+
+
+def _of_checkpoint(path: str | Path, state: dict[str, Any]) -> _Content:
+    try:
+        (left, right), step = tiles_so_far(state)
+        job = state["job"]
+        return left.detach(), right.detach(), step, _size(job["image_size"]), float(job["epsilon"]), None
+    except SupError as error:
+        raise SupError(f"{path}: {error}; choose another file") from error
+    except (LookupError, TypeError, ValueError, AttributeError, OverflowError) as error:
+        raise SupError(f"{path}: this checkpoint contains no tiles; finish its job, or choose a SUP file") from error
 
 
 def _size(values: Any) -> tuple[int, int]:

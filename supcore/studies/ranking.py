@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
-from supcore.attack.options import OPTIMIZERS
+from supcore.attack.options import optimizer_named
+from supcore.evaluation.display_names import attacked_by, display_name
 from supcore.reporting.leaderboards.reservations import FEW_SHAPES, has_all_shapes, with_reservations
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import DerivedStudy
@@ -28,6 +30,7 @@ _SEEDS = "White-box and {} take the strongest seed, whereas the transfer table s
 _COLUMNS = ["dataset", "reference", "epsilon", "metric", "target", "rank", "last_rank"]
 _COLUMNS += ["clean", "noise", "stripes", "transfer", "white_box", "worst", "worst_ci_low", "worst_ci_high"]
 _COLUMNS += ["worst_source", "worst_size", "worst_seed", "n_images", "mark"]
+_EFFORT = ["steps", "starts", "batch"]  # of the strongest white-box SUP, if `multistart` has made it
 
 
 class Ranking(DerivedStudy):
@@ -66,11 +69,12 @@ class Ranking(DerivedStudy):
                 if cells["mark"]:
                     # Omit the rank if the worst error may be underestimated: such networks are ranked separately.
                     cells |= {"rank": None, "last_rank": None}
-                rows.append(cells)
-        return pd.DataFrame(rows, columns=_COLUMNS).astype(dict.fromkeys(["rank", "last_rank", "worst_seed"], "Int64"))
+                rows.append(cells | self._effort(tables["transfer"], row, metric))
+        integers = dict.fromkeys(["rank", "last_rank", "worst_seed", *_EFFORT], "Int64")
+        return pd.DataFrame(rows, columns=self.columns()).astype(integers)
 
     def columns(self) -> list[str]:
-        return list(_COLUMNS)
+        return [*_COLUMNS, *_EFFORT]
 
     def shown(
         self, table: pd.DataFrame, tables: Mapping[str, pd.DataFrame], published: PublishedResults
@@ -128,7 +132,29 @@ class Ranking(DerivedStudy):
             matrix = _with_heading(matrix, heading).with_note(self._shapes_note(attacks, heading))
             if attacks["seed"].nunique() > 1:
                 matrix = matrix.with_note(_SEEDS.format(heading))
+            matrix = matrix.with_note(self._effort_note(table, board, metric))
             yield dataset, matrix.with_note(self._transfer._sups_note(rows))
+
+    def _effort(self, table: pd.DataFrame, row: BenchmarkResult, metric: str) -> dict[str, int]:
+        """Return the effort of the SUP behind a row's white-box error, or {} if it is not recorded."""
+        efforts = {tuple(sup): effort for *sup, effort in self.settings.get("recorded", {}).get("efforts", ())}
+        is_of_row = (table["dataset"] == row["dataset"]) & (table["target"] == row["target"])
+        is_of_row &= (table["epsilon"] == float(row["epsilon"])) & (table[f"{metric}_mean"] == row["white_box"])
+        for sup in table.loc[is_of_row, ["source", "size", "epsilon", "seed"]].dropna().itertuples(index=False):
+            if tuple(sup) in efforts and row["target"] in attacked_by(str(sup.source)):
+                return dict(efforts[tuple(sup)])
+        return {}
+
+    def _effort_note(self, table: pd.DataFrame, board: Sequence[BenchmarkResult], metric: str) -> str:
+        """State the steps behind the white-box errors of one table, once for all networks with the same effort."""
+        networks = defaultdict(list)
+        for row in board:
+            effort = self._effort(table, row, metric)
+            if effort:
+                words = "{steps} steps with batch size {batch} from {starts} starts".format(**effort)
+                networks[words].append(row["target"])
+        parts = [f"{effort} for {listed(map(display_name, names))}" for effort, names in networks.items()]
+        return f"The white-box attacks took {'; '.join(parts)}." if parts else ""
 
     def _objective(self, table: pd.DataFrame) -> str:
         """State what the SUPs of a transfer table maximize. Return "" if any of them is precomputed or targeted."""
@@ -142,7 +168,7 @@ class Ranking(DerivedStudy):
                 continue
             if source in self.settings.get("other_attacks", ()):
                 return ""
-            objectives.add("the networks' training losses" if OPTIMIZERS[method["step_rule"]].uses_alpha else "D1")
+            objectives.add("the networks' training losses" if optimizer_named(method["step_rule"]).uses_alpha else "D1")
         return listed(sorted(objectives), "or") if objectives else "D1"
 
     def _shapes_note(self, attacks: pd.DataFrame, heading: str) -> str:

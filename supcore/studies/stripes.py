@@ -94,8 +94,8 @@ class StripesStudy(Study):
 
     def _tiles(self, shift: float, epsilon: float, job: StudyJob) -> StereoPerturbation:
         """Create tiles with one stripe period. The right tile is shifted by the fraction ``shift`` of a period."""
-        from supcore.attack.stripe.stripes import Stripes, draw_stripes
         from supcore.perturbation import StereoPerturbation
+        from supcore.perturbation.stripes import Stripes, draw_stripes
 
         size = tile_size(self.size, job.image_size)
         left, right = draw_stripes([Stripes(rows=-1, columns=1, shift=shift, phase=0.0)], size, epsilon)

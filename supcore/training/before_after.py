@@ -15,12 +15,13 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from supcore.attack.options import DECIDED_ERROR, MULTISTART_STEPS, SEARCHED_PAIRS, STILL_GROWING, SupOptions
+from supcore.attack.options import MULTISTART_STEPS, SEARCHED_PAIRS, STILL_GROWING, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, strongest_stripes
-from supcore.attack.sup.convergence import Continuation, Step
+from supcore.attack.sup.multistart import Multistart
 from supcore.attack.sup.reference_pairs import split_pairs
+from supcore.attack.sup.starts import one_period
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.data.given_pairs import cropped_pair
 from supcore.errors import NoGradientError, NotFiniteError, SupError
@@ -297,30 +298,30 @@ class DefenseCheck:
             The errors, the strongest 2×3×H×w tiles, and whether the error was still growing at the limit on the steps.
         """
         errors, tiles = self._errors(self._efforts.result, [], tests_side_effects=True)
-        if not self._efforts.further_steps or errors.attacked > DECIDED_ERROR:
+        if not self._efforts.further_steps:
             return errors, tiles, False
 
         log("Continuing the attack until its error has stopped growing")
         pace = Pace(60, time.monotonic)
 
-        def report(step: Step) -> None:
+        def report(step: int, _: object) -> None:
             if pace.takes_line():
-                log(f"step {step.number} of at most {self._efforts.further_steps}")
+                log(f"step {step} of at most {self._efforts.further_steps}")
 
         network = attack_target(self._network)
         height, width = self._size
-        continuation = Continuation(
+        ascent = Multistart(
             [network],
-            StereoPerturbation.from_tiles(tiles[0], tiles[1], self._size, EPSILON),
+            StereoPerturbation((height, min(TILE_WIDTH, width)), self._size, EPSILON),
             self._further_pairs,
             self._validation,
+            SupOptions(seed=self._seed, continued_steps=self._efforts.further_steps),
             {},
-            seed=self._seed,
-            tile_size=(height, min(TILE_WIDTH, width)),
-            most_steps=self._efforts.further_steps,
+            candidates=lambda: {"the short attacks": one_period(tiles.cpu())},
+            scope="long rounds",
         )
         try:
-            continued = continuation.run(report)
+            continued = ascent.run(progress=report)
         except NoGradientError, NotFiniteError:
             return errors, tiles, False  # the short attack has reported the missing gradient
         attacked = self._error_under(network, continued.tiles)

@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from supcore import __version__
-from supcore.attack.options import DECIDED_ERROR, MULTISTART_STEPS
+from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, MULTISTART_STEPS
 from supcore.errors import file_errors
 from supcore.networks.registry import is_onnx_file, is_own
 from supcore.utils.cache.hashing import SCRATCH, HashCache
@@ -179,20 +179,35 @@ def current_record(result: Result, record: Record) -> Record:
     return record
 
 
-def accept_decided_sup(result: Result, record: Record, history: Path) -> None:
-    """Update in place the record of a SUP that the planned job would not continue beyond the steps that it has taken.
+def accept_finished_sup(result: Result, record: Record, file: Path) -> None:
+    """Update in place the record of a ``multistart`` SUP that is finished, although the planned job has another limit.
 
-    Up to 0.13.0, ``multistart`` recorded 144 steps by default. The job takes the same steps, and then ends if their
-    error on the validation pairs is decisive.
+    Args:
+        result: the result, as the planned job describes it.
+        record: the record in the metadata file.
+        file: the metadata file, next to the history.
     """
     attack = record.settings.get("attack", {})
-    is_default_length = (attack.get("step_rule"), attack.get("steps")) == ("multistart", MULTISTART_STEPS)
-    if not is_default_length or result.params.get("attack", {}).get("steps") is not None:
+    planned = result.params.get("attack", {})
+    if attack.get("step_rule") != "multistart" or planned.get("steps") is not None:
         return
-    with suppress(OSError, ValueError, KeyError, csv.Error), history.open(encoding="utf-8", newline="") as stream:
-        errors = [float(row["d1_ground_truth"] or row["d1_clean"]) for row in csv.DictReader(stream)]
-        if max(errors) > DECIDED_ERROR:
+    with suppress(OSError, ValueError, LookupError, TypeError, csv.Error):
+        settings = read_json(file)["settings"]
+        with file.with_name("history.csv").open(encoding="utf-8", newline="") as stream:
+            rows = list(csv.DictReader(stream))
+
+        # 144 steps were the default up to 0.13.0, and for targeted SUPs up to 0.14.0. Later releases record the effort.
+        is_former_default = attack.get("steps") == MULTISTART_STEPS and "effort" not in settings
+        is_decided = max(float(row["d1_ground_truth"] or row["d1_clean"]) for row in rows) > DECIDED_ERROR
+        if is_former_default and (is_decided or "target" in attack):
             attack["steps"] = None
+
+        # An attack that has ended by itself is the same under every limit that leaves room for its steps.
+        has_ended = settings.get("convergence") in ("decided", "converged")
+        if has_ended and int(rows[-1]["step"]) - MULTISTART_STEPS <= planned.get("continued_steps", MOST_FURTHER_STEPS):
+            attack.pop("continued_steps", None)
+            if "continued_steps" in planned:
+                attack["continued_steps"] = planned["continued_steps"]
 
 
 def _of_download(result: Result, contents: HashCache) -> Record | None:

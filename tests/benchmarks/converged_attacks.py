@@ -19,10 +19,10 @@ from tempfile import TemporaryDirectory
 
 import pandas as pd
 import torch
+from supcore.attack.sup.convergence import Continuation
 
 from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, load_pretrained, make_sup
-from supcore.attack.sup.convergence import Continuation
 from supcore.attack.sup.reference_pairs import split_pairs
 from supcore.benchmark import benchmark
 from supcore.benchmark.pairs import selected

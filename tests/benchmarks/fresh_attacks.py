@@ -10,14 +10,15 @@ from statistics import fmean
 
 import numpy as np
 
-from supcore import accelerate, load_pretrained
+from supcore import StereoPerturbation, accelerate, load_pretrained
+from supcore.attack.options import SupOptions
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
+from supcore.attack.stripe.texture_search import race_textures
+from supcore.attack.sup.multistart import Multistart
 from supcore.benchmark.fold_attacks import SECOND_FINALISTS, STRIPE_FINALISTS, Effort
 from supcore.benchmark.folds import folds_of
 from supcore.benchmark.open_data import open_folds
-from supcore.benchmark.screening.gradient import race_gradients
-from supcore.benchmark.screening.waves import race_textures
 from supcore.perturbation.compact import sum_of_waves
 from supcore.utils.files import read_json
 
@@ -35,7 +36,9 @@ def fresh_error(network, folds, epsilon):
             sums = race_textures(attacked, waves, effort.stripes, generator)[:SECOND_FINALISTS]
             finalists += [sum_of_waves(parts, attacked.size, epsilon) for parts in sums]
         else:
-            finalists += race_gradients(attacked, waves, effort.gradients, generator)[:SECOND_FINALISTS]
+            sup = StereoPerturbation((attacked.size[0], 64), attacked.size, epsilon)
+            ascent = Multistart([network], sup, fold.attacked, fold.attacked, SupOptions(steps=144, seed=1), {})
+            finalists.append(ascent.run().tiles)
 
         tested = SearchContext(network, fold.tested, epsilon)
         of_finalists = []

@@ -14,13 +14,25 @@ import torch
 from torch import Tensor
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
-from supcore.attack.sup.step_rules import Rule, SignRule
+from supcore.attack.sup.step_rules import Rule, divide_by_l1_norm, mean_over_tiles
 from supcore.data import StereoDataset, StereoSample
 from supcore.data.indexing import index_pairs
 from supcore.metrics import d1_error
 from supcore.networks.acceleration import accelerate
 
 SIZE, TILE, EPSILON = (256, 640), (64, 64), 0.02
+
+
+class SignRule(Rule):
+    """UAP-PGD: every element moves by ±alpha."""
+
+    def direction(self, gradients) -> Tensor:
+        """The mean gradient of a tile, divided by its L1 norm."""
+        return divide_by_l1_norm(mean_over_tiles(gradients, self.tile_size))
+
+    def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
+        """A signed step."""
+        return tiles + self.alpha * velocity.sign()
 
 
 class AggregatedRule(SignRule):
@@ -60,7 +72,7 @@ class AdamRule(SignRule):
 
 
 class WithOwnRule(UniversalAttack):
-    """An attack whose rule keeps a state between steps."""
+    """An attack on the loss of `clip`, with another rule."""
 
     def __init__(self, rule: type[Rule], *arguments) -> None:
         super().__init__(*arguments)
@@ -73,10 +85,10 @@ class WithOwnRule(UniversalAttack):
 # Class, step rule and momentum.
 ATTACKS = {
     "spectral (ours)": (UniversalAttack, "spectral", None),
-    "signs (UAP-PGD)": (UniversalAttack, "sign", None),
-    "signs with momentum": (UniversalAttack, "sign", 0.9),
-    "aggregation (SGA)": (partial(WithOwnRule, AggregatedRule), "sign", None),
-    "Adam (DF-UAP)": (partial(WithOwnRule, AdamRule), "sign", None),
+    "signs (UAP-PGD)": (partial(WithOwnRule, SignRule), "clip", None),
+    "signs with momentum": (partial(WithOwnRule, SignRule), "clip", 0.9),
+    "aggregation (SGA)": (partial(WithOwnRule, AggregatedRule), "clip", None),
+    "Adam (DF-UAP)": (partial(WithOwnRule, AdamRule), "clip", None),
     "clip (the paper)": (UniversalAttack, "clip", None),
 }
 

@@ -70,7 +70,7 @@ def test_a_network_predicts_what_it_does_on_the_cpu_and_has_its_gradient_on_the_
     assert {tensor.device for tensor in (output.disparity, *output.auxiliary, gradient)} == {DEVICE}
 
 
-@pytest.mark.parametrize("settings", [{}, {"alpha": 0.001}, {"step_rule": "two_stage"}], ids=str)
+@pytest.mark.parametrize("settings", [{}, {"alpha": 0.001}, {"step_rule": "spectral"}], ids=str)
 def test_a_sup_is_optimized(network, pairs, settings, tmp_path):
     sup = zero_sup()
     options = SupOptions(steps=4, batch=1, crop_size=(32, 32), **settings)

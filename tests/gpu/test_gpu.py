@@ -208,7 +208,7 @@ def network():
     return load_pretrained("psmnet", "demo").double().eval()
 
 
-@pytest.mark.parametrize("rule", ["spectral", "clip", "sign", "normalized"])
+@pytest.mark.parametrize("rule", ["spectral", "clip"])
 def test_universal_steps_equal_those_on_the_cpu(gpu, network, scenes, rule):
     left, right, _ = (value.double() for value in scenes)
     tiles = []

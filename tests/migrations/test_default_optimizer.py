@@ -47,6 +47,11 @@ def test_a_sup_of_144_steps_stays_if_its_error_is_decided(tmp_path):
     for file in project.path("pairs").glob("disparity/*.png"):
         cv2.imwrite(str(file), np.full((16, 32), 256 * 12, np.uint16))  # beyond the network's range
     with_sups(project, steps=144).make(TABLE)
+    assert "train_sup" in with_sups(project).plan(TABLE).rules  # today, even a decided error is continued briefly
+    metadata = (tmp_path / SUP).with_suffix(".json")
+    content = json.loads(metadata.read_text())
+    del content["settings"]["effort"]  # which earlier releases did not record
+    metadata.write_text(json.dumps(content))
     assert set(with_sups(project).plan(TABLE).rules) <= {"study_table", "find_overlap"}
     assert "train_sup" in with_sups(project, steps=145).plan(TABLE).rules
 
@@ -68,6 +73,11 @@ def test_a_weaker_sup_of_144_steps_is_archived_and_continued(tmp_path):
     kept = load_snapshots(sup.with_name("snapshots.safetensors"))
     assert list(kept) == [8, 200, last_step]
     assert kept[last_step].left.equal(StereoPerturbation.load(sup).left)
+
+    # Only a limit that would have ended the attack earlier changes its result.
+    assert not list(project.path("results").glob("checkpoints/**/*.pt"))
+    assert not with_sups(project, snapshots=snapshots, continued_steps=50_000).plan(SUP).rules
+    assert "train_sup" in with_sups(project, snapshots=snapshots, continued_steps=64).plan(SUP).rules
 
 
 @pytest.mark.parametrize(

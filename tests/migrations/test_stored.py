@@ -31,13 +31,13 @@ BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2
 RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"]
 PLAIN = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
 RANGE = ["--option", "values=per_image", "--option", "bgr=false"]
-UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
+TRAINING_LOG = Path("logs/train_stereo/own/unfinished.log")
+REMOVED = "sups.step_rule: sign was removed; use multistart"  # the optimizer in every stored.yaml
 
 
 def unfinished_configs():
-    """Those of the unfinished work, with fewer checkpoints: the SUP has one more instead of fifty."""
-    Path("rarely.yaml").write_text("{sups: {checkpoint_every: 100}, keep_in_memory: true}")
-    return ["stored.yaml", "unfinished.yaml", "rarely.yaml"]
+    Path("faster.yaml").write_text("keep_in_memory: true")
+    return ["stored.yaml", "unfinished.yaml", "faster.yaml"]
 
 
 def in_ci(*releases):
@@ -68,6 +68,9 @@ def release(request, tmp_path, monkeypatch):
 
 
 def test_files_open_whole(release):
+    if release != "2a12016":
+        (checkpoint,) = Path("results/checkpoints/train_sup/unfinished").rglob("*.pt")
+        assert StereoPerturbation.load(checkpoint).left.abs().max() > 0
     sup, exported = (StereoPerturbation.load(f"{SUP}.{suffix}") for suffix in ("safetensors", "pth"))
     assert (sup.epsilon, sup.image_size, sup.train_step) == (0.02, (16, 32), 4)
     assert torch.equal(sup.left, exported.left)
@@ -115,19 +118,18 @@ def test_the_checkpoint_of_a_removed_defense_is_kept_and_loads(release):
 def test_runs_go_on(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/perturbed.csv"]
     measured = read_records([f"{EVALUATION}/from-own.csv"])
-    begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
     resumes = release != "2a12016"
     if not resumes:
-        Path("shorter.yaml").write_text("{sups: {sources: {unfinished: {steps: 2}}}, training: {long: {steps: 2}}}")
-    configs = [*unfinished_configs(), *Path().glob("shorter.yaml")]
-    said = Workspace(tmp_path).make(*finished, *begun, config=configs)
+        Path("shorter.yaml").write_text("training: {long: {steps: 2}}")
+    Path("without.yaml").write_text("sups: {sources: {unfinished: null}}")  # its optimizer was removed
+    configs = [*unfinished_configs(), "without.yaml", *Path().glob("shorter.yaml")]
+    said = Workspace(tmp_path).make(*finished, WEIGHTS.format("unfinished"), config=configs)
     # The errors are measured once more, because all sources now share one file.
-    assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1, "evaluate_perturbed": 1}
+    assert finished_jobs(said) == {"train_stereo": 1, "evaluate_perturbed": 1}
     errors = read_records([f"{EVALUATION}/perturbed.csv"]).query("source == 'own'")
     assert list(errors["d1"]) == pytest.approx(list(measured["d1"]))
     assert len(re.findall(r"results/checkpoints/.*restarts from scratch.*can delete", said)) == (0 if resumes else 2)
-    for log in UNFINISHED_LOGS:
-        assert bool(re.search(r"resuming from step \d", Path("logs", log).read_text())) == resumes
+    assert bool(re.search(r"resuming from step \d", TRAINING_LOG.read_text())) == resumes
 
 
 @pytest.mark.workflow
@@ -140,24 +142,35 @@ def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(rel
     planned = set(workspace.plan(TRANSFER, config="stored.yaml").rules)
     assert planned <= {"find_overlap", "study_table"}  # tables are made again when the version of their stage rises
 
-    begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
-    said = workspace.make(*finished, *begun, config=unfinished_configs())
-    assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1}
-    for log in UNFINISHED_LOGS:
-        assert re.search(r"resuming from step \d", Path("logs", log).read_text())
+    said = workspace.make(*finished, WEIGHTS.format("unfinished"), config=unfinished_configs())
+    assert finished_jobs(said) == {"train_stereo": 1}
+    assert re.search(r"resuming from step \d", TRAINING_LOG.read_text())
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["f40571a", *in_ci("0.14.0")], indirect=True)
+def test_the_checkpoint_of_a_removed_optimizer_is_kept(release, tmp_path):
+    checkpoint = Path("results/checkpoints/train_sup/unfinished/trained/tile16_eps0.02_seed0.pt")
+    content = checkpoint.read_bytes()
+    sup = f"{SUPS.format('unfinished')}/sup.safetensors"
+    assert REMOVED in Workspace(tmp_path).snakemake(sup, config=unfinished_configs()).stdout
+    Path("clip.yaml").write_text("sups: {step_rule: clip}")
+    done = Workspace(tmp_path).snakemake(sup, config=[*unfinished_configs(), "clip.yaml"])
+    assert "unfinished optimization with sign; finish it with supcore 0.14.0" in done.stdout
+    assert checkpoint.read_bytes() == content
 
 
 @pytest.mark.workflow
 @pytest.mark.parametrize("release", in_ci("0.11.0"), indirect=True)
 def test_an_interrupted_multistart_optimization_resumes(release, tmp_path):
-    """The optimization was killed in its third round, so the remaining steps need the stored initializations."""
+    """The optimization was killed in its third round, and continues from its strongest tiles."""
+    (checkpoint,) = Path("results/checkpoints/train_sup/starts").rglob("*.pt")
+    best = read_checkpoint(checkpoint)["best"]
     folder = Path(SUPS.format("starts"))
     said = Workspace(tmp_path).make(f"{folder}/sup.safetensors", config=["stored.yaml", "multistart.yaml"])
     assert finished_jobs(said) == {"train_sup": 1}
-    assert "resuming from step 76" in Path("logs/train_sup/starts/trained/tile16_eps0.02_seed0.log").read_text()
-    history = pd.read_csv(folder / "history.csv")
-    assert history["step"].max() == 96
-    assert set(history["start"].dropna()) == set(range(1, 8))
+    first = pd.read_csv(folder / "history.csv").iloc[0]
+    assert (first["step"], first["d1_ground_truth"]) == (0, pytest.approx(best["score"]))
 
 
 @pytest.mark.workflow
@@ -201,14 +214,15 @@ def test_an_alternating_training_and_a_wide_search_resume(release, tmp_path):
 @pytest.mark.workflow
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
 def test_a_continued_attack_on_a_guarded_network_resumes(release, tmp_path):
-    begun = read_checkpoint(Path("results/checkpoints/train_sup/continued/trained/tile16_eps0.02_seed0.pt"))
-    (row,) = begun["continuation"]["rows"]
-    folder = Path(SUPS.format("continued"))
-    said = Workspace(tmp_path).make(f"{folder}/sup.safetensors", config=["stored.yaml", "guarded.yaml"])
+    checkpoint = Path("results/checkpoints/train_sup/continued/trained/tile16_eps0.02_seed0.pt")
+    begun = read_checkpoint(checkpoint)
+    Path("short.yaml").write_text("sups: {sources: {continued: {continued_steps: 64}}}")
+    sup = f"{SUPS.format('continued')}/sup.safetensors"
+    said = Workspace(tmp_path).make(sup, config=["stored.yaml", "guarded.yaml", "short.yaml"])
     assert finished_jobs(said) == {"train_sup": 1}
-    log = Path("logs/train_sup/continued/trained/tile16_eps0.02_seed0.log").read_text()
-    assert f"resuming from step {row['step']}" in log
-    assert pd.read_csv(folder / "history.csv")["step"].max() > row["step"]
+    ascent = read_checkpoint(checkpoint)["ascent"]
+    assert ascent["starts"][0]["origin"] == "the unfinished optimization"
+    assert ascent["history"][0]["d1_ground_truth"] == pytest.approx(begun["continuation"]["progress"]["best"]["error"])
 
 
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
@@ -261,8 +275,8 @@ def test_errors_of_a_release_are_not_taken_over_when_the_ground_truth_has_change
 def test_changed_options_count(release, tmp_path):
     """At the first start, too."""
     Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}\n")
-    planned = Workspace(tmp_path).plan(f"{SUP}.safetensors", config=["stored.yaml", "changed.yaml"])
-    assert planned.rules == {"train_sup": 1}
+    done = Workspace(tmp_path).snakemake(f"{SUP}.safetensors", "-n", config=["stored.yaml", "changed.yaml"])
+    assert REMOVED in done.stdout  # the SUP would have to be optimized again
 
 
 @pytest.mark.workflow
@@ -270,7 +284,7 @@ def test_changed_options_count(release, tmp_path):
 def test_no_finished_sup_is_replaced_without_a_copy(release, tmp_path):
     sup = Path(f"{SUP}.safetensors")
     finished = {file.name: file.read_bytes() for file in sup.parent.iterdir()}
-    Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}")
+    Path("changed.yaml").write_text("sups: {step_rule: clip}")
     configs = ["stored.yaml", "changed.yaml"]
     workspace = Workspace(tmp_path)
     assert "would be archived in results/replaced_sups" in workspace.plan(str(sup), config=configs).text
@@ -291,10 +305,10 @@ def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_
     workspace = Workspace(tmp_path)
     assert set(finished_jobs(workspace.make(TRANSFER, config="stored.yaml"))) <= {"find_overlap", "study_table"}
     weights.rename(WEIGHTS.format("trained"))
-    Path("more.yaml").write_text("sups: {seeds: [0, 1]}")
+    Path("more.yaml").write_text("sups: {sources: {more: {network: own, step_rule: clip}}}")
     said = workspace.make(f"{EVALUATION}/perturbed.csv", config=["stored.yaml", "more.yaml"])
     assert finished_jobs(said) == {"train_sup": 1, "evaluate_perturbed": 1}
-    assert "own: 2 perturbations, 1 of them measured before" in said
+    assert "own: 1 perturbations, 1 of them measured before" in said
 
 
 @pytest.mark.workflow

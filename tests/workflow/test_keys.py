@@ -25,7 +25,7 @@ ONE_SUP = {"sizes": ["tile32"], "epsilons": [0.02]}
 
 # Keys of a source of SUPs: the values before and after, and whether its SUP is made again. Each has its own source.
 SOURCES = {
-    "step_rule": ("sign", "normalized", True),
+    "step_rule": ("clip", "spectral", True),
     "alpha": (0.001, 0.002, True),
     "alpha_of_epsilon": (0.1, 0.2, True),
     "epsilon_alpha": ({0.02: 0.001}, {0.02: 0.002}, True),
@@ -52,6 +52,7 @@ SOURCES = {
     "epsilon_seeds": ({0.02: [0]}, {0.02: [0, 1]}, False),
     "further_steps": (1, 2, True),
     "continued_steps": (64, 128, False),  # a SUP with fixed steps is not continued
+    "candidates": (False, True, False),  # for the same reason
 }
 # Keys of a recipe, in the same way.
 RECIPES = {

@@ -116,7 +116,8 @@ def test_a_matcher_without_gradients_is_attacked_by_stripes(run):
     _, header = read_tensors(run.folder / STRIPES)
     assert (header["source"], len(header["stripes"])) == ("stripes", 1)
     assert header["predictions"] >= 12
-    assert len(rows(run, STRIPES.replace("sup.safetensors", "history.csv"))) == header["patterns"]
+    (row,) = rows(run, STRIPES.replace("sup.safetensors", "history.csv"))
+    assert int(row["step"]) == header["predictions"]
 
 
 def test_a_sup_names_its_start_and_a_fixed_pattern_needs_no_network(run):

@@ -10,7 +10,7 @@
 # All others are findings: those with the blur, under the benchmark's worst error, and under corruptions. Arms whose clean
 # errors differ by more than half a point, or that have fewer than three trainings, are not tested.
 
-benchmark: supcore benchmark 4
+benchmark: supcore benchmark 5
 
 datasets: {eth3d: null, middeval3: null}
 
@@ -37,7 +37,7 @@ sups:
   sources:
     each_network: {transfer: false}
   weights: [tuned, released]
-  step_rule: two_stage
+  step_rule: multistart
   steps: 40
   sizes: [tile256x64]
   epsilons: [0.01]

@@ -5,7 +5,7 @@
 # over trainings, the three SUPs of each side, and images. The paper's kind of attack decides: SUPs with tiles of 64 px, old
 # and new. The same contrast of the benchmark's worst errors is a finding, since the paper has no such attack.
 
-benchmark: supcore benchmark 4
+benchmark: supcore benchmark 5
 
 pathvars:
   results: results/claims/finetuning

@@ -2,7 +2,7 @@
 # `compare` and the benchmark. The recipes contain the defaults of the command, and use no ground truth.
 #   snakemake --cores all --config experiment=defense_kitti
 
-benchmark: supcore benchmark 4
+benchmark: supcore benchmark 5
 
 datasets:
   kitti_raw:

@@ -2,16 +2,14 @@
 #   snakemake --configfile config/config.yaml config/overlays/demo/studies.yaml
 
 sups:
-  alpha_of_epsilon: 0.2  # of the step rules that need one
+  alpha_of_epsilon: 0.2  # the step size of `clip`
   sources:
     psmnet: {sizes: [tile16, tile32, tile96, full, tile48]}
     # After fewer training samples.
     psmnet_samples: {network: psmnet, epsilons: [0.02], seeds: [0], snapshots: [5, 10, 15, 20]}
-    # Other step rules at equal cost.
+    # The paper's optimizer at equal cost.
     psmnet_clip: {network: psmnet, step_rule: clip, epsilons: [0.02], seeds: [0]}
     aanet_clip: {network: aanet, step_rule: clip, epsilons: [0.02], seeds: [0]}
-    psmnet_sign: {network: psmnet, step_rule: sign, epsilons: [0.02], seeds: [0]}
-    psmnet_normalized: {network: psmnet, step_rule: normalized, epsilons: [0.02], seeds: [0]}
     # Each of the other families left out in turn.
     without_volume: {networks: [deeppruner, aanet, raft_stereo], epsilons: [0.02]}
     without_patchmatch: {networks: [psmnet, aanet, raft_stereo], epsilons: [0.02]}

@@ -30,7 +30,7 @@ networks:
 
 # The benchmark's white-box attack. A tile of 64 px is as tall as these images.
 sups:
-  step_rule: two_stage
+  step_rule: multistart
   steps: 40
   seeds: [0]  # the trainings are the repetitions
   checkpoint_every: 20

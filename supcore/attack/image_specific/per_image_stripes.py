@@ -6,10 +6,10 @@ from collections.abc import Callable, Sequence
 import torch
 from torch import Tensor
 
-from supcore.attack.stripe.stripe_patterns import fixed_stripes
-from supcore.attack.stripe.stripes import draw_stripes
+from supcore.attack.stripe.plain_stripes import fixed_stripes
 from supcore.networks import StereoNetwork
 from supcore.networks.passes import Passes
+from supcore.perturbation.stripes import draw_stripes
 from supcore.utils.runtime.device import upload
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.inputs import PairCheck, check_maps

@@ -6,7 +6,7 @@ disparity, but corrupt every match. If their period aligns with a network's stri
 A pattern is a mapping, as in configurations and in the headers of SUPs:
 
 - ``period`` and ``offset`` in pixels, for horizontal stripes;
-- the four attributes of :class:`~supcore.attack.stripe.stripes.Stripes`, for slanted stripes.
+- the four attributes of :class:`~supcore.perturbation.stripes.Stripes`, for slanted stripes.
 """
 
 import math
@@ -18,8 +18,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.options import STRIPE_ROUNDS
-from supcore.attack.stripe.stripe_patterns import fixed_stripes
-from supcore.attack.stripe.stripes import Stripes, draw_stripes
+from supcore.perturbation.stripes import Stripes, draw_stripes
 
 _Pattern = Mapping[str, Any]
 
@@ -104,3 +103,43 @@ def strongest_pattern(error: Callable[[_Pattern, int], float], size: tuple[int, 
         for number in remaining:
             totals[number] += error(patterns[number], pair)
     return patterns[leaders(remaining)[0]]
+
+
+def fixed_stripes(number: int, size: tuple[int, int]) -> Stripes:
+    """Return one pattern of an infinite, fixed sequence of stripe patterns.
+
+    Every prefix of the sequence covers the range of widths, slants and shifts evenly.
+
+    The sequence contains only stripes that mislead all network families and semi-global matching. Their period is 7 to
+    16 px vertically and at least 12 px horizontally. In the right view, they are shifted by 0.4 to 0.9 horizontal
+    periods, which a stereo method interprets as a disparity.
+
+    Args:
+        number: the index in the sequence, from 0.
+        size: (h, w) of a tile in pixels.
+
+    Examples:
+        >>> fixed_stripes(0, (64, 64))
+        Stripes(rows=7, columns=2, shift=0.5, phase=0.0)
+    """
+    height, width = size
+    fewest_rows = max(1, round(height / 16))
+    most_rows = max(fewest_rows, height // 7)
+    most_columns = max(1, width // 12)
+
+    rows = fewest_rows + int(_halton(number + 1, base=2) * (most_rows - fewest_rows + 1))
+    columns = 1 + int(_halton(number + 1, base=3) * most_columns)
+    shift = 0.4 + 0.5 * _halton(number + 1, base=5)
+    slant = 1 if _halton(number + 1, base=7) < 0.5 else -1
+    return Stripes(slant * rows, columns, round(shift, 4), 0.0)
+
+
+def _halton(number: int, base: int) -> float:
+    """Return an element of the Halton sequence, in [0, 1): the digits of ``number`` mirrored at the radix point."""
+    value = 0.0
+    weight = 1.0
+    while number:
+        number, digit = divmod(number, base)
+        weight /= base
+        value += digit * weight
+    return value

@@ -1,8 +1,7 @@
 """Search for the strongest stripes on a dataset, with checkpoints from which an interrupted search resumes."""
 
 from collections.abc import Callable, Mapping, Sequence, Sized
-from dataclasses import asdict, dataclass
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from statistics import fmean
 from typing import Any
@@ -11,83 +10,121 @@ import torch
 from torch import Tensor
 
 from supcore.attack.crops import RandomCrops, usable_crop_size
-from supcore.attack.options import SEARCHED_PAIRS, Goal
+from supcore.attack.options import MOST_PREDICTIONS, SEARCHED_PAIRS, STRIPE_ROUNDS
+from supcore.attack.screening import Screening
 from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.scene_search import SEARCHES, WIDE_SEARCHES, ResumableScenes, strongest_stripes
-from supcore.attack.stripe.stripe_patterns import Attempt, strongest
-from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
-from supcore.attack.stripe.stripes import Stripes
+from supcore.attack.stripe.screening_search import in_tile, race_stripes, stripe_predictions
+from supcore.attack.stripe.texture_search import race_textures
+from supcore.attack.sup.optimization_state import refuse_removed_method
 from supcore.attack.sup.seen_pairs import finish_sup
-from supcore.data.dataset import StereoDataset
+from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
-from supcore.metrics import d1_error, target_success
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.passes import Passes, frozen
 from supcore.networks.spec.bare_modules import check_network
 from supcore.perturbation import StereoPerturbation
+from supcore.perturbation.compact import Wave, sum_of_waves
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
-from supcore.utils.runtime.seeding import derived_seed, torch_generator
+from supcore.utils.runtime.seeding import derived_seed, numpy_generator, torch_generator
 from supcore.utils.runtime.stage_versions import versions_of
+from supcore.utils.validation.limits import check_limit
+
+_SHARE_OF_WAVES = 0.5  # of a budget of predictions; the rest goes to sums of waves and to the final comparison
+_FEWEST_FOR_SUMS = 100  # a smaller budget is spent on single waves
+_FINALISTS = 2  # of each of the two races
 
 
 def search_stripes(
-    networks: Sequence[StereoNetwork],
-    perturbation: StereoPerturbation,
+    network: StereoNetwork | Sequence[StereoNetwork],
+    sup: StereoPerturbation,
     pairs: StereoDataset,
     predictions: int,
     seed: int = 0,
     *,
     checkpoint: str | Path,
     identity: Mapping[str, Any] | None = None,
-    progress: Callable[[int, str], None] | None = None,
+    progress: Callable[[int], None] | None = None,
     crop_size: tuple[int, int] | None = None,
-) -> StripeSearch:
-    """Search for the strongest stripe pattern, and write it into ``perturbation``.
-
-    A run that resumes from ``checkpoint`` produces exactly the same result as an uninterrupted run. The caller must
-    delete the checkpoint.
+) -> dict[str, Any]:
+    """Race single waves and then sums of waves, and write the strongest stripes into the tiles of ``sup``.
 
     Args:
-        networks: the network to attack, or several to attack together. They need no gradients.
-        perturbation: updated in place with the stripes.
-        pairs: the dataset. The search uses eight evenly spaced pairs.
-        predictions: the budget of predictions. The last pattern is always completed, which may slightly exceed it.
-        seed: the seed of the crops, and of the patterns that follow the fixed list.
-        checkpoint: the file from which an interrupted search resumes.
+        network: the network to attack, or several to attack together. They need no gradients.
+        sup: provides the size and the epsilon of the stripes, and is updated in place.
+        pairs: the dataset. The search uses eight evenly spaced pairs. Pairs without ground truth are compared with the
+            clean prediction.
+        predictions: the approximate number of predictions of all networks together. Each network needs at least 15.
+        seed: the seed of the search and of the crops.
+        checkpoint: the file from which an interrupted search resumes with the same result. The caller must delete it.
         identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
-        progress: called after every pattern with the number of predictions so far, and a note if it is the strongest.
+        progress: called with the number of predictions so far.
         crop_size: (h, w) of one random crop per pair, shared by all patterns. None uses whole pairs.
 
-    Raises:
-        SupError: there are no pairs.
-    """
-    crop_size = usable_crop_size(crop_size, networks)
-    job = _begin_search(networks, perturbation, pairs, seed, crop_size, identity)
-    state = load_checkpoint(checkpoint, job)
-    attempts = [] if state is None else [_attempt(values) for values in state["attempts"]]
+    Returns:
+        The header entries of the SUP: its waves (``stripes``), their ``search_error`` in percent, and ``predictions``.
 
-    chosen = searched_pairs(len(pairs))
-    with frozen(*networks):
-        images = []
-        for index in chosen:
-            left, right = pairs[index].views(networks[0].device)
-            if crop_size is not None:
-                crop = RandomCrops(left.shape, crop_size, perturbation.size, torch_generator(seed, "crop", index))
-                left = crop(left)
-                right = crop(right)
-            images.append((left, right))
-        predicts = [partial(predict, network, seed) for network in networks]
-        search = StripeSearch(predicts, perturbation, images, seed, attempts)
-        for attempt in try_patterns(search, predictions):
-            save_checkpoint(checkpoint, {"job": job, "attempts": [_values(each) for each in search.attempts]})
-            if progress:
-                note = f"D1 vs clean prediction {attempt.d1:.1f} %" if attempt is search.best else ""
-                progress(min(search.predictions, predictions), note)
-    finish_sup(perturbation, stripes_header(search), (pairs, chosen))
-    return search
+    Raises:
+        SupError: there are no pairs, or the number of predictions exceeds its limit.
+    """
+    networks = list(network) if isinstance(network, Sequence) else [network]
+    check_limit("stripes", predictions, MOST_PREDICTIONS)
+    crop_size = usable_crop_size(crop_size, networks)
+    job = _begin_search(networks, sup, pairs, seed, crop_size, identity, checkpoint) | {"race": predictions}
+    state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
+    indices = searched_pairs(len(pairs))
+    chosen = [_cropped(pairs[index], crop_size, sup.size, torch_generator(seed, "crop", index)) for index in indices]
+
+    def save() -> None:
+        save_checkpoint(checkpoint, state)
+        if progress:
+            progress(len(networks) * len(state["errors"]))
+
+    def draw(waves: tuple[Wave, ...]) -> Tensor:
+        return sum_of_waves(waves, sup.size, sup.epsilon) if len(waves) > 1 else waves[0].tiles(sup.size, sup.epsilon)
+
+    with frozen(*networks), torch.no_grad():
+        scenes = ResumableScenes(networks, chosen, sup.epsilon, state["errors"], save)
+        budget = predictions / len(networks)
+        compared = min(len(chosen), max(1, round(budget / 50)))
+        finalists = _finalists(scenes, budget - 2 * _FINALISTS * compared, sup.size, seed)
+        # Compare the finalists on whole pairs, because the seams of composite pairs may favor one kind of stripes.
+        screening = Screening(scenes, [(index,) for index in range(len(chosen))], draw)
+        strongest, *_ = screening.ranked(finalists, compared)
+    sup.left, sup.right = draw(strongest)
+    sup.train_step = 0
+    entries = {
+        "stripes": [wave.parameters() for wave in strongest],
+        "search_error": screening.error(strongest, compared),
+        "predictions": len(networks) * len(state["errors"]),
+    }
+    finish_sup(sup, entries, (pairs, indices))
+    return entries
+
+
+def _finalists(scenes: ResumableScenes, budget: float, tile: tuple[int, int], seed: int) -> list[tuple[Wave, ...]]:
+    """Return the strongest single waves and sums of waves on tiles of (h, w), after about ``budget`` trials."""
+    has_sums = budget >= _FEWEST_FOR_SUMS
+    effort = max(budget, 0) * (_SHARE_OF_WAVES if has_sums else 1) / stripe_predictions(1)
+    waves = [in_tile(wave, tile) for wave in race_stripes(scenes, effort, numpy_generator(seed, "waves"), tile=tile)]
+    if not has_sums:
+        return [(wave,) for wave in waves[: 2 * _FINALISTS]]
+    effort = max(budget - scenes.trial_count, 0) / stripe_predictions(1)
+    sums = race_textures(scenes, waves, effort, numpy_generator(seed, "sums of waves"), tile)
+    return [*((wave,) for wave in waves[:_FINALISTS]), *map(tuple, sums[:_FINALISTS])]
+
+
+def _cropped(
+    pair: StereoPair, crop_size: tuple[int, int] | None, tile: tuple[int, int], generator: torch.Generator
+) -> StereoPair:
+    """Return a random crop of a pair that contains a whole tile, or the pair itself if ``crop_size`` is None."""
+    if crop_size is None:
+        return pair
+    crop = RandomCrops(pair.left[None].shape, crop_size, tile, generator)
+    return StereoPair(*(crop(part[None])[0] for part in vars(pair).values()))
 
 
 def search_scene_stripes(
@@ -128,7 +165,7 @@ def search_scene_stripes(
     _check_any_pair(chosen)
     height, width = chosen[0].disparity.shape[-2:]
     sup = StereoPerturbation("full", (height, width), epsilon)
-    job = _begin_search(networks, sup, pairs, seed, None, identity)
+    job = _begin_search(networks, sup, pairs, seed, None, identity, checkpoint)
     job["scene"] = "wide" if wide else True
     state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
 
@@ -161,8 +198,10 @@ def _begin_search(
     seed: int,
     crop_size: tuple[int, int] | None,
     identity: Mapping[str, Any] | None,
+    checkpoint: str | Path,
 ) -> dict[str, Any]:
-    """Check the pairs and the networks, and return the description of the job for its checkpoint."""
+    """Check the checkpoint, the pairs and the networks, and return the description of the job."""
+    refuse_removed_method(checkpoint)
     _check_any_pair(pairs)
     for network in networks:
         check_network(network)
@@ -184,112 +223,56 @@ def _begin_search(
     return job
 
 
-@dataclass(frozen=True)
-class PlainStripeSearch:
-    """Finds the single-wave stripe pattern that changes the most disparities, with few predictions.
+def search_plain_stripes(
+    networks: Sequence[StereoNetwork],
+    sup: StereoPerturbation,
+    pairs: StereoDataset,
+    seed: int = 0,
+    *,
+    checkpoint: str | Path,
+    identity: Mapping[str, Any] | None = None,
+    crop_size: tuple[int, int] | None = None,
+) -> dict[str, Any]:
+    """Write the :func:`strongest_pattern` on five pairs into ``sup``. See :func:`search_stripes` for the arguments.
 
-    :func:`~supcore.attack.stripe.plain_stripes.strongest_pattern` decides which patterns are tried on which pairs.
-
-    Attributes:
-        networks: the attacked networks, whose errors are averaged. They need no gradients.
-        perturbation: provides the size and the epsilon of the stripes. Its tiles do not change.
-        pairs: the training pairs.
-        indices: the pairs to search on. Five are used. If there are fewer, they are reused with other crops.
-        seed: the seed of the crops, and of the random numbers that the networks draw.
-        crop_size: (h, w) of the random crops in pixels; None uses whole pairs.
-        goal: if given, the search maximizes the percentage of pixels that reach this goal instead.
+    Returns:
+        The ``pattern``, its mean ``d1_clean`` in percent, and the number of ``predictions`` of each network.
     """
+    indices = evenly_spaced(range(len(pairs)), 1 + len(STRIPE_ROUNDS))
+    job = _begin_search(networks, sup, pairs, seed, crop_size, identity, checkpoint) | {"plain": indices}
+    state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
+    usable_crop = usable_crop_size(crop_size, networks)
+    noise_seed = derived_seed(seed, "predictions under stripes")  # equal for all patterns, so that only they differ
+    trials: list[Mapping[str, Any]] = []
 
-    networks: Sequence[StereoNetwork]
-    perturbation: StereoPerturbation
-    pairs: StereoDataset
-    indices: Sequence[int]
-    seed: int = 0
-    crop_size: tuple[int, int] | None = None
-    goal: Goal | None = None
+    @cache
+    def scene(number: int) -> tuple[tuple[Tensor, Tensor], list[Tensor]]:
+        """Return both views of a pair and each network's clean prediction. Too few pairs repeat with other crops."""
+        generator = torch_generator(seed, "stripes", number)
+        pair = _cropped(pairs[indices[number % len(indices)]], usable_crop, sup.size, generator)
+        views = pair.views(networks[0].device)
+        return views, [Passes.of(each).predict(*views, torch.Generator().manual_seed(noise_seed)) for each in networks]
 
-    def run(self, errors: list[float], save: Callable[[], None]) -> tuple[dict[str, Any], float]:
-        """Return the strongest pattern, and its mean error against the clean predictions in percent.
+    def error(pattern: Mapping[str, Any], number: int) -> float:
+        trials.append(pattern)
+        if len(trials) > len(state["errors"]):
+            views, cleans = scene(number)
+            sup.left, sup.right = draw_pattern(pattern, sup.size, sup.epsilon)
+            errors = []
+            for network, clean in zip(networks, cleans, strict=True):
+                errors.append(float(Passes.of(network).errors(*sup(*views), clean, seed=noise_seed)))
+            state["errors"].append(fmean(errors))
+            save_checkpoint(checkpoint, state)
+        return float(state["errors"][len(trials) - 1])
 
-        Args:
-            errors: the results of an interrupted search, which are not measured again. New results are appended.
-            save: called after each new result.
-        """
-        views = cache(self._views)
-        trials: list[Mapping[str, Any]] = []
-
-        def error(pattern: Mapping[str, Any], number: int) -> float:
-            trials.append(pattern)
-            if len(trials) > len(errors):
-                errors.append(self._error(pattern, *views(number)))
-                save()
-            return errors[len(trials) - 1]
-
-        with frozen(*self.networks), torch.no_grad():
-            best = strongest_pattern(error, self.perturbation.size)
-        return best, fmean(result for pattern, result in zip(trials, errors, strict=True) if pattern == best)
-
-    def run_with_checkpoint(
-        self, checkpoint: str | Path, identity: Mapping[str, Any] | None = None
-    ) -> tuple[dict[str, Any], float, int]:
-        """Like :meth:`run`, but also returns the number of trials. :func:`search_stripes` documents the arguments."""
-        job = _begin_search(self.networks, self.perturbation, self.pairs, self.seed, self.crop_size, identity)
-        job["plain"] = list(self.indices)
-        state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
-        pattern, error = self.run(state["errors"], partial(save_checkpoint, checkpoint, state))
-        return pattern, error, len(state["errors"])
-
-    def _views(self, number: int) -> tuple[Tensor, Tensor, list[Tensor]]:
-        """Return the cropped views of a pair, 1×3×h×w, and each network's clean prediction, 1×1×h×w."""
-        left, right = self.pairs[self.indices[number % len(self.indices)]].views(self.networks[0].device)
-        crop_size = usable_crop_size(self.crop_size, self.networks)
-        if crop_size is not None:
-            generator = torch_generator(self.seed, "stripes", number)
-            crop = RandomCrops(left.shape, crop_size, self.perturbation.size, generator)
-            left = crop(left)
-            right = crop(right)
-        return left, right, [predict(network, self.seed, left, right) for network in self.networks]
-
-    def _error(self, pattern: Mapping[str, Any], left: Tensor, right: Tensor, cleans: Sequence[Tensor]) -> float:
-        sup = self.perturbation
-        left_tile, right_tile = draw_pattern(pattern, sup.size, sup.epsilon).to(left.device)
-        striped = StereoPerturbation.from_tiles(left_tile, right_tile, sup.image_size, sup.epsilon)(left, right)
-        errors = []
-        for network, clean in zip(self.networks, cleans, strict=True):
-            reference, metric = (clean, d1_error) if self.goal is None else (self.goal.disparity(clean), target_success)
-            errors.append(float(Passes.of(network).errors(*striped, reference, [metric], seed=_seed_of(self.seed))))
-        return fmean(errors)
-
-
-def predict(network: StereoNetwork, seed: int, left: Tensor, right: Tensor) -> Tensor:
-    """Predict the disparity of a pair, 1×1×H×W in pixels.
-
-    A stochastic network receives the same random numbers for every pattern, so that only the stripes differ.
-    """
-    return Passes.of(network).predict(left, right, torch.Generator().manual_seed(_seed_of(seed)))
-
-
-def _seed_of(seed: int) -> int:
-    return derived_seed(seed, "predictions under stripes")
-
-
-def stripes_header(search: StripeSearch) -> dict[str, Any]:
-    """Return the header entries of a stripe SUP: the wave parameters, and the numbers of patterns and predictions."""
-    waves = [asdict(wave) for wave in search.best.waves]
-    return {"stripes": waves, "patterns": len(search.attempts), "predictions": search.predictions}
-
-
-def stripes_history(search: StripeSearch) -> list[dict[str, float]]:
-    """Return the history of a stripe search, with one row per pattern.
-
-    ``step`` is the number of predictions so far, and ``d1_clean`` the error of the strongest pattern in percent.
-    """
-    rows = []
-    predictions = 0
-    for number, attempt in enumerate(search.attempts, start=1):
-        predictions += len(attempt.errors)
-        rows.append({"step": predictions, "d1_clean": strongest(search.attempts[:number]).d1})
-    return rows
+    with frozen(*networks), torch.no_grad():
+        best = strongest_pattern(error, sup.size)
+    sup.left, sup.right = draw_pattern(best, sup.size, sup.epsilon)
+    sup.train_step = 0
+    entries = {"pattern": best, "predictions": len(trials)}
+    finish_sup(sup, entries, (pairs, indices))
+    errors = [result for pattern, result in zip(trials, state["errors"], strict=True) if pattern == best]
+    return entries | {"d1_clean": fmean(errors)}
 
 
 def searched_pairs(count: int) -> list[int]:
@@ -300,15 +283,3 @@ def searched_pairs(count: int) -> list[int]:
         ([0, 5, 10, 15, 20, 25, 30, 35], [0, 1])
     """
     return evenly_spaced(range(count), SEARCHED_PAIRS)
-
-
-def _values(attempt: Attempt) -> dict[str, Any]:
-    """Serialize an attempt to lists of numbers, for a checkpoint."""
-    waves = [list(vars(wave).values()) for wave in attempt.waves]
-    return {"waves": waves, "errors": list(attempt.errors)}
-
-
-def _attempt(values: Mapping[str, Any]) -> Attempt:
-    """Restore an attempt from the output of :func:`_values`."""
-    waves = tuple(Stripes(*wave) for wave in values["waves"])
-    return Attempt(waves, tuple(values["errors"]))

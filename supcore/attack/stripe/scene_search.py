@@ -13,6 +13,8 @@ from torch import Tensor
 from supcore.attack.screening import Mix, Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import race_stripes
 from supcore.data.dataset import StereoPair
+from supcore.evaluation.predictions import check_positive
+from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.perturbation.compact import Wave
 from supcore.utils.runtime.seeding import numpy_generator
@@ -66,7 +68,10 @@ class ResumableScenes(SearchContext):
         self._of_networks = [SearchContext(network, pairs, epsilon) for network in networks]
         self._recorded = errors
         self._save = save
-        self._trial_count = 0
+        self.trial_count = 0
+        for context in self._of_networks:
+            references = (context.scene((index,)).reference for index in range(len(pairs)))
+            check_positive(context.network, any(valid_pixels(reference).any() for reference in references))
 
     def profile(self) -> list[float]:
         """Return the mean of the networks' profiles, in pixels."""
@@ -75,14 +80,14 @@ class ResumableScenes(SearchContext):
 
     def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
         """Return the mean error of the networks for each trial, in percent."""
-        first = self._trial_count
-        self._trial_count += len(trials)
+        first = self.trial_count
+        self.trial_count += len(trials)
         new_trials = trials[len(self._recorded) - first :]
         if new_trials:
             by_network = [context.errors(new_trials) for context in self._of_networks]
             self._recorded.extend(map(fmean, zip(*by_network, strict=True)))
             self._save()
-        return self._recorded[first : self._trial_count]
+        return self._recorded[first : self.trial_count]
 
 
 def scene_candidates(

@@ -2,10 +2,10 @@
 
 import math
 from collections.abc import Sequence
-from functools import partial
 
 import numpy as np
 from scipy.stats import qmc
+from torch import Tensor
 
 from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.networks.guard.network import GuardedNetwork
@@ -40,6 +40,7 @@ def race_stripes(
     profile: Sequence[float] | None = None,
     *,
     wide: bool = False,
+    tile: tuple[int, int] | None = None,
 ) -> list[Wave]:
     """Search for stripes, and return a diverse set of the strongest patterns, the best first.
 
@@ -54,8 +55,12 @@ def race_stripes(
             wave must be drawn with the same profile. By default, the stripes have a constant disparity.
         wide: with a ``profile``, start from broad stripes with large offsets, instead of from narrow stripes that match
             slightly in front of the scene.
+        tile: (h, w) in pixels after which the stripes must repeat. Pass the results to :func:`in_tile`.
     """
-    draw = partial(Wave.tiles, size=scenes.size, epsilon=scenes.epsilon, profile=profile)
+
+    def draw(wave: Wave) -> Tensor:
+        return in_tile(wave, tile).tiles(tile or scenes.size, scenes.epsilon, profile)
+
     screening: Screening[Wave] = Screening(scenes, scenes.collages(generator), draw)
     root = math.sqrt(effort)
 
@@ -92,6 +97,14 @@ def stripe_predictions(effort: float) -> int:
 def repeating(wave: Wave, width: int) -> Wave:
     """Round the horizontal frequency of a wave, so that its stripes repeat after ``width`` pixels."""
     return wave._replace(across=max(1, round(wave.across * width)) / width)
+
+
+def in_tile(wave: Wave, tile: tuple[int, int] | None) -> Wave:
+    """Round both frequencies of a wave, so that tiles of (h, w) join without a seam. None changes nothing."""
+    if tile is None:
+        return wave
+    height, width = tile
+    return repeating(wave, width)._replace(down=round(wave.down * height) / height)
 
 
 def start_ranges(follows_scene: bool, wide: bool) -> tuple[_Range, _Range, _Range]:
@@ -132,8 +145,7 @@ def _neighbors(wave: Wave, count: int, reach: float, generator: np.random.Genera
             down, across, shift = (reach * generator.normal(size=3)).tolist()
             waves.append(changed(wave, down, across, shift))
             waves.append(changed(wave._replace(down=slant * wave.down), -down, -across, -shift))
-        locked = repeating(wave, STRIDE)
-        waves.append(locked._replace(down=round(wave.down * STRIDE) / STRIDE, phase=generator.random()))
+        waves.append(in_tile(wave, (STRIDE, STRIDE))._replace(phase=generator.random()))
     return waves[:count]
 
 

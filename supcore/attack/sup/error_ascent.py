@@ -1,33 +1,44 @@
-"""Gradient ascent on a smooth D1. ``convergence`` schedules its steps."""
+"""One step of gradient ascent for many starts at once. ``multistart`` schedules these steps.
 
+A *short* step is that of the optimizer ``spectral``: it sets every element to ±epsilon, and settles on a frequency
+within a few steps. A *long* step moves the elements a little along the gradient of a smooth D1, which keeps gaining for
+thousands of steps.
+"""
+
+import math
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import partial
+from itertools import groupby
+from operator import itemgetter
+from typing import NamedTuple
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.attack.crops import RandomCrops, usable_crop_size
-from supcore.attack.sup.reference_pairs import ReferencePairs
-from supcore.attack.sup.step_rules import mean_over_tiles
+from supcore.attack.attacked_networks import own_loss
+from supcore.attack.options import SupOptions, step_settings
+from supcore.attack.sup.starts import EITHER, Start, confined, fitted, within_band
+from supcore.attack.sup.step_rules import SpectralRule, emphasize_waves, mean_over_tiles
+from supcore.attack.sup.universal import nearness
+from supcore.data.dataset import StereoPair
 from supcore.metrics import valid_pixels
-from supcore.networks import StereoNetwork
+from supcore.networks import StereoNetwork, StereoOutput
+from supcore.networks.guard.network import trained_part, unguarded
 from supcore.networks.passes import Passes
-from supcore.perturbation import StereoPerturbation
+from supcore.networks.passes.batch_size import Batches
+from supcore.perturbation import clamp_unit
 from supcore.utils.runtime.device import forked_random_state
 
-# The sign of the errors that an ascent seeks.
-NEARER = 1
-FARTHER = -1
-EITHER = 0
-LONGEST_STEP = 0.2  # the mean change of an element in the first step of a short ascent, in units of epsilon
 MOMENTUM = 0.9
 _MOST_TIMES_MEAN = 2.0  # no element moves more than this many times as far as the average element
 _GRAY_SHARE = 0.7  # most networks respond mainly to brightness, so the gradient is averaged over the colors this much
 _BAND = 15  # the number of rows whose gradients are normalized together
 _FLOOR = 0.05  # limits the amplification of rows that have almost no gradient, such as rows without ground truth
 _SATURATED = 12.0  # beyond this margin in px, the sigmoid would only produce denormal gradients, which are slow
+# The weight of the objective of `spectral` next to the smooth D1 in a short step. Without this term, SUPs with a small
+# epsilon converge slowly. A larger weight, such as 0.25, weakens the SUPs for RAFT small.
+_WEIGHT_OF_SPECTRAL_LOSS = 0.1
 
 
 def smooth_errors(disparity: Tensor, reference: Tensor, side: int = EITHER) -> Tensor:
@@ -40,7 +51,7 @@ def smooth_errors(disparity: Tensor, reference: Tensor, side: int = EITHER) -> T
 
     Examples:
         >>> disparity, reference = torch.tensor([[30.0, 10.0, 105.0], [20.0, 20.0, 100.0]])
-        >>> smooth_errors(disparity, reference, NEARER).round(decimals=2).tolist()
+        >>> smooth_errors(disparity, reference, side=1).round(decimals=2).tolist()
         [1.0, 0.0, 0.5]
     """
     difference = disparity - reference
@@ -49,72 +60,168 @@ def smooth_errors(disparity: Tensor, reference: Tensor, side: int = EITHER) -> T
     return torch.sigmoid(margin.clamp(-_SATURATED, _SATURATED))
 
 
-@dataclass
-class ErrorAscent:
-    """Takes steps that increase the :func:`smooth_errors` of the networks on random crops.
+class Move(NamedTuple):
+    """The next step of one start.
 
     Attributes:
-        networks: the networks to attack together.
-        pairs: the pairs to draw from.
-        batch: the number of crops per step.
-        crop_size: (h, w) in pixels, see :class:`~supcore.attack.crops.RandomCrops`.
+        start: the start, whose tensors are on the networks' device. The step updates them.
+        left: N×3×h×w crops in [0, 1].
+        right: the same shape.
+        references: N×K×h×w disparities of the K networks in pixels. A targeted attack approaches them.
+        epsilon: the bound of the tiles in this step, in intensity units.
+        is_first: whether this is the first round of the start, to which its restrictions apply.
+        length: the mean change of an element in a long step, in units of epsilon. None takes a short step.
+        seed: the seed of the networks' random numbers.
     """
 
-    networks: Sequence[StereoNetwork]
-    pairs: ReferencePairs
-    batch: int
-    crop_size: tuple[int, int]
+    start: Start
+    left: Tensor
+    right: Tensor
+    references: Tensor
+    epsilon: float
+    is_first: bool
+    length: float | None
+    seed: int
 
-    def step(self, sup: StereoPerturbation, velocity: Tensor, side: int, length: float, seed: int) -> Tensor:
-        """Update the tiles and their velocity in place, and return the smooth D1 before the update, in [0, 1].
 
-        Args:
-            sup: the perturbation, on the device of the networks.
-            velocity: 2×3×h×w, the momentum buffer.
-            side: see :func:`smooth_errors`.
-            length: the mean change of an element, in units of epsilon.
-            seed: the seed of the pairs, the crops and the networks' random numbers.
-        """
-        generator = torch.Generator().manual_seed(seed)
-        left, right, references = self._crops(sup.size, generator)
+class ErrorAscent:
+    """Takes the steps of many starts: one after the other on a CPU, and in one batch on a GPU.
+
+    Args:
+        networks: the networks to attack together.
+        options: provides the momentum of the short steps, and the target.
+        examples: pairs of the images' size, from which the batch size is chosen.
+    """
+
+    def __init__(self, networks: Sequence[StereoNetwork], options: SupOptions, examples: Sequence[StereoPair]) -> None:
+        _, self._momentum = step_settings(None, "spectral", options.momentum)
+        self._is_targeted = options.target is not None
+        self._examples = examples
+        self._passes = {
+            None: [Passes.of(network) for network in networks],
+            "main": [Passes.of(unguarded(network)) for network in networks],
+            "fallback": [Passes.of(trained_part(network)) for network in networks],
+        }
+        self._batches: dict[tuple[object, ...], Batches] = {}
+
+    def step(self, moves: Sequence[Move]) -> list[Tensor]:
+        """Update each start, and return its scalar loss before the update."""
+        losses = []
+        for kind, alike in groupby(moves, key=lambda move: (_part_of(move), move.left.shape)):
+            if kind not in self._batches:
+                pairs = min(passes.evaluation_batches(self._examples).size for passes in self._passes[None])
+                self._batches[kind] = Batches(max(1, pairs // kind[1][0]))
+            group = list(alike)
+            for move, (loss, directions) in zip(group, self._batches[kind].map(self._directions, group), strict=True):
+                self._update(move, directions)
+                losses.append(loss)
+        return losses
+
+    def check(self) -> None:
+        """End a round of all passes, see :meth:`~supcore.networks.passes.Passes.check`."""
+        for of_part in self._passes.values():
+            for passes in of_part:
+                passes.check()
+
+    def _directions(self, moves: Sequence[Move]) -> list[tuple[Tensor, list[Tensor]]]:
+        """Return the mean loss of each move, and its 2×3×h×w direction for each network, from one pass per network."""
+        left = torch.cat([move.left for move in moves])
+        right = torch.cat([move.right for move in moves])
+        count = len(moves[0].left)
+        tiles = [confined(move.start.tiles, move.start.rows) for move in moves]
+        changes = torch.stack([fitted(each, left.shape[2:]) for each in tiles], dim=1)
+        changes = changes.repeat_interleave(count, dim=1)
+        generator = torch.Generator().manual_seed(moves[0].seed)
+        needs_all_maps = self._is_targeted and moves[0].length is None
+
+        def losses_of(passes: Passes, number: int, left: Tensor, right: Tensor) -> Tensor:
+            views = clamp_unit(left + changes[0]), clamp_unit(right + changes[1])
+            output = passes.output(*views, generator, finest_only=not needs_all_maps)
+            losses = []
+            for place, move in enumerate(moves):
+                own = output.with_maps(itemgetter(slice(place * count, (place + 1) * count)))
+                losses.append(self._loss(passes.network, move, own, move.references[:, number, None]))
+            return torch.stack(losses)
 
         losses = []
-        velocity *= MOMENTUM
-        with forked_random_state(left.device, seed):
-            for network, reference in zip(self.networks, references.split(1, dim=1), strict=True):
-                passes = Passes.of(network)
-                loss_of = partial(_smooth_d1, passes, reference, side, generator)
-                loss, of_views = passes.gradients(loss_of, *sup(left, right), exact=False)
-                gradients = [gradient.sum(dim=0) for gradient in of_views]
-                # A network that returns NaN has no gradient on this crop, and its pixels are already wrong.
-                velocity += direction_of(mean_over_tiles(gradients, sup.size).nan_to_num(0, 0, 0))
-                losses.append(loss.nan_to_num(1))
+        directions: list[list[Tensor]] = [[] for _ in moves]
+        for number, passes in enumerate(self._passes[_part_of(moves[0])]):
+            with forked_random_state(left.device, moves[0].seed):
+                of_moves, gradients = passes.gradients(partial(losses_of, passes, number), left, right, exact=False)
+            # A network that returns NaN has no gradient on this crop, and its pixels are already wrong.
+            losses.append(of_moves.nan_to_num(1))
+            of_views = [view.nan_to_num(0, 0, 0).unflatten(0, (len(moves), count)).sum(dim=1) for view in gradients]
+            for move, of_move, *views in zip(moves, directions, *of_views, strict=True):
+                of_move.append(_direction(move, views))
+        return list(zip(torch.stack(losses).mean(dim=0), directions, strict=True))
 
-        sup.left, sup.right = torch.stack((sup.left, sup.right)) + length * sup.epsilon * change_along(velocity)
-        sup.project()
-        return torch.stack(losses).mean()
+    def _loss(self, network: StereoNetwork, move: Move, output: StereoOutput, reference: Tensor) -> Tensor:
+        """Return the loss that an untargeted attack raises, and a targeted attack lowers."""
+        if move.length is not None:
+            # The left border has no match in the right view, so no perturbation can be learned there.
+            columns = torch.arange(reference.shape[3], device=reference.device)
+            counts = valid_pixels(reference) & (reference <= columns)
+            known = torch.where(counts, reference, 0)
+            errors = output.smooth_error(partial(smooth_errors, reference=known, side=move.start.side))
+            return (errors * counts).sum() / counts.sum().clamp(min=1)
 
-    def _crops(self, tile_size: tuple[int, int], generator: torch.Generator) -> list[Tensor]:
-        """Draw a batch: both views, N×3×h×w in [0, 1], and the references of the K networks, N×K×h×w in pixels."""
-        items = [self.pairs.draw(generator) for _ in range(self.batch)]
-        parts = [torch.cat(maps) for maps in zip(*items, strict=True)]
-        crop_size = usable_crop_size(self.crop_size, self.networks)
-        if crop_size is None:
-            return parts
-        crop = RandomCrops(parts[0].shape, crop_size, tile_size, generator)
-        return [crop(maps) for maps in parts]
+        # The smooth D1 has almost no gradient while the errors are small. The other objective keeps moving pixels that
+        # are already wrong, which can lower D1.
+        spectral = own_loss(network, output, reference) if self._is_targeted else nearness(output, reference)
+        if move.is_first:
+            return spectral
+        return share_beyond_3_px(output, reference) + _WEIGHT_OF_SPECTRAL_LOSS * spectral
+
+    def _update(self, move: Move, directions: Sequence[Tensor]) -> None:
+        start = move.start
+        direction = sum(directions[1:], directions[0]) / len(directions)
+        if self._is_targeted:
+            direction = -direction
+        momentum = self._momentum if move.length is None else MOMENTUM
+        start.velocity = direction if start.velocity is None else momentum * start.velocity + direction
+        if move.length is None:
+            start.tiles = _spectral(move).next_tiles(start.tiles, start.velocity)
+            return
+        if start.favors_waves:
+            change = _with_unit_mean(emphasize_waves(start.velocity))
+        else:
+            change = change_along(start.velocity)
+        change = move.length * move.epsilon * confined(change, start.rows)
+        start.tiles = (start.tiles + change).clamp(-move.epsilon, move.epsilon)
 
 
-def _smooth_d1(
-    passes: Passes, reference: Tensor, side: int, generator: torch.Generator, left: Tensor, right: Tensor
-) -> Tensor:
-    """Return the mean of :func:`smooth_errors` for N×3×h×w perturbed views and their N×1×h×w reference."""
-    output = passes.output(left, right, generator, finest_only=True)
-    # The left border has no match in the right view, so no perturbation can be learned there.
-    counts = valid_pixels(reference) & (reference <= torch.arange(left.shape[3], device=left.device))
-    known = torch.where(counts, reference, 0)
-    errors = output.smooth_error(partial(smooth_errors, reference=known, side=side))
-    return (errors * counts).sum() / counts.sum().clamp(min=1)
+def _part_of(move: Move) -> str | None:
+    return move.start.part if move.is_first or move.start.rows else None
+
+
+def _spectral(move: Move) -> SpectralRule:
+    _, _, height, width = move.start.tiles.shape
+    return SpectralRule(math.inf, move.epsilon, (height, width))
+
+
+def _direction(move: Move, gradients: Sequence[Tensor]) -> Tensor:
+    """Convert the 3×H×W gradients of both views to the 2×3×h×w direction of a start."""
+    rule = _spectral(move)
+    if move.length is not None:
+        return direction_of(mean_over_tiles(gradients, rule.tile_size))
+    direction = rule.direction(gradients)
+    return within_band(direction, move.start.band) if move.is_first and move.start.band else direction
+
+
+def share_beyond_3_px(output: StereoOutput, reference: Tensor) -> Tensor:
+    """Return a smooth fraction of the pixels that are over 3 px from a positive N×1×H×W reference, in either direction.
+
+    Examples:
+        >>> output = StereoOutput(torch.tensor([13.0, 90.0, 5.0]))
+        >>> round(float(share_beyond_3_px(output, torch.tensor([10.0, 10.0, 0.0]))), 3)
+        0.75
+    """
+    valid = valid_pixels(reference)
+
+    def is_wrong(disparity: Tensor) -> Tensor:
+        return torch.sigmoid(torch.where(valid, disparity - reference, 0).abs() - 3)
+
+    return (output.smooth_error(is_wrong) * valid).sum() / valid.sum().clamp(min=1)
 
 
 def direction_of(gradient: Tensor) -> Tensor:

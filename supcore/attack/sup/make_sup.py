@@ -1,6 +1,6 @@
 """Optimize a SUP with one call."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Literal
@@ -9,7 +9,7 @@ from torch.utils.data import Dataset
 from tqdm import tqdm
 
 from supcore.attack.attacked_networks import as_networks
-from supcore.attack.options import Goal, SupOptions, multistart_batches
+from supcore.attack.options import MOST_FURTHER_STEPS, Goal, SupOptions, multistart_batches
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.optimization_state import Row
 from supcore.attack.sup.reference_pairs import validation_indices
@@ -36,6 +36,8 @@ def make_sup(
     read: Callable[[Any], Sequence[Any]] | None = None,
     size: tuple[int, int] | Literal["full"] = (64, 64),
     steps: int | None = None,
+    continued_steps: int = MOST_FURTHER_STEPS,
+    candidates: Mapping[str, StereoPerturbation] | None = None,
     batch: int = 1,
     crop_size: tuple[int, int] | None = None,
     target: Goal | None = None,
@@ -62,15 +64,18 @@ def make_sup(
         epsilon: the largest change of a pixel value, for images in [0, 1].
         read: maps each item to one of these tuples, if the items have another form, such as dictionaries.
         size: (h, w) of the tiles in pixels, or ``"full"`` for the size of the images.
-        steps: the total number of gradient steps over all initializations. None takes 144 steps, and then continues an
-            untargeted attack on up to 1000 pairs, until its error exceeds 50 % or has stopped growing. For a defended
+        steps: the total number of gradient steps over all initializations. None takes 144 steps, and then continues the
+            attack on up to 1000 pairs, until its error exceeds 50 % or has stopped growing. For a defended
             network, that can take several thousand steps.
+        continued_steps: the limit on the steps after the first 144. An error that is still growing causes a warning.
+        candidates: existing SUPs by any names, such as those of other networks. The strongest is continued.
         batch: the number of pairs per step.
         crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs in
             the first 144 steps, and then crops that suit the disparities.
         target: the disparity toward which a targeted SUP moves the predictions. None is untargeted.
         seed: the seed for the order of the pairs and for the crops.
-        checkpoint: a file from which an interrupted call resumes. It is deleted when the SUP is finished.
+        checkpoint: a file from which an interrupted call resumes. It is deleted at the end, unless the error is still
+            growing. A call with a higher ``continued_steps`` then extends the attack.
         progress: whether to show a progress bar.
 
     Raises:
@@ -86,9 +91,9 @@ def make_sup(
     """
     networks = as_networks(network)
     options = SupOptions(
-        step_rule="multistart", steps=steps, batch=batch, seed=seed, target=target, crop_size=crop_size
+        steps=steps, continued_steps=continued_steps, batch=batch, seed=seed, target=target, crop_size=crop_size
     )
-    for name, value in (("steps", options.length(0)), ("batch", options.batch)):
+    for name, value in (("steps", options.length(0)), ("continued_steps", continued_steps), ("batch", batch)):
         if not isinstance(value, int) or value < 1:
             raise InputError(f"{name} must be a positive integer, got {value!r}")
 
@@ -97,7 +102,7 @@ def make_sup(
         training, validation, all_pairs = _read_pairs(pairs, read, options)
         assert training.image_size is not None
         sup = StereoPerturbation(to_builtin(size), training.image_size, epsilon)
-        _optimize(networks, sup, training, validation, all_pairs, options, checkpoint, progress)
+        _optimize(networks, sup, training, validation, all_pairs, candidates, options, checkpoint, progress)
     return sup.cpu()
 
 
@@ -132,11 +137,12 @@ def _optimize(
     training: StereoDataset,
     validation: StereoDataset,
     all_pairs: Callable[[], StereoDataset],
+    candidates: Mapping[str, StereoPerturbation] | None,
     options: SupOptions,
     checkpoint: str | Path | None,
     progress: bool,
 ) -> None:
-    """Optimize ``sup`` in place, with a progress bar and a checkpoint that is deleted afterwards."""
+    """Optimize ``sup`` in place, with a progress bar. The checkpoint remains only if the error is still growing."""
     step_count = options.length(len(training))
     with TemporaryDirectory() as folder, tqdm(total=step_count, desc="SUP", unit="step", disable=not progress) as bar:
 
@@ -147,10 +153,10 @@ def _optimize(
             bar.update(step - bar.n)
 
         file = Path(checkpoint or Path(folder, "checkpoint.pt"))
-        optimize_sup(
-            networks, sup, training, validation, options, checkpoint=file, progress=report, all_pairs=all_pairs
-        )
-        file.unlink(missing_ok=True)
+        arguments = (networks, sup, training, validation, options)
+        result = optimize_sup(*arguments, checkpoint=file, progress=report, all_pairs=all_pairs, candidates=candidates)
+        if result.header.get("convergence") != "growing":
+            file.unlink(missing_ok=True)
 
 
 def _split(count: int, seed: int) -> tuple[list[int], list[int]]:

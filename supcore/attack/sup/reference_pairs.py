@@ -1,8 +1,8 @@
-"""The pairs on which an attack is continued and validated, and the reference disparities of its errors."""
+"""The pairs on which an attack takes its long rounds, and the reference disparities of its errors."""
 
 import math
 from collections.abc import Sequence
-from functools import cached_property, partial
+from functools import cached_property
 from typing import cast
 
 import torch
@@ -10,15 +10,13 @@ import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.data import Dataset, Subset
 
+from supcore.attack.options import Goal
 from supcore.attack.search_utils import evenly_spaced
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.data.device_pairs import room_for_pairs
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
-from supcore.networks.passes import Passes, frozen
-from supcore.perturbation import StereoPerturbation
-from supcore.utils.runtime.device import forked_random_state
 
 Pairs = StereoDataset | Sequence[StereoPair] | Subset[StereoPair]
 
@@ -36,13 +34,17 @@ class ReferencePairs:
         networks: the attacked networks. Without ground truth, each has its own reference.
         pairs: the pairs, which are read on demand, and stay on the networks' device while they fit.
         size: (H, W) to which the pairs are cropped or padded, at their right and bottom edges.
+        goal: if given, the reference is this target for the clean prediction.
     """
 
-    def __init__(self, networks: Sequence[StereoNetwork], pairs: Pairs, size: tuple[int, int]) -> None:
+    def __init__(
+        self, networks: Sequence[StereoNetwork], pairs: Pairs, size: tuple[int, int], goal: Goal | None = None
+    ) -> None:
         self._networks = networks
         self._device = networks[0].device
         self._pairs = pairs
         self._size = size
+        self._goal = goal
         self._cached: dict[int, tuple[StereoPair, Tensor]] = {}
         self._cached_bytes = 0
 
@@ -65,52 +67,35 @@ class ReferencePairs:
     def _with_truth(self) -> list[int]:
         return _with_truth(self._pairs, range(len(self)))
 
-    @cached_property
-    def _examples(self) -> list[StereoPair]:
-        return [self._padded(0), self._padded(len(self) - 1)]
-
-    def _padded(self, index: int) -> StereoPair:
+    def padded(self, index: int) -> StereoPair:
+        """Return a pair at the common size, on the CPU."""
         pair = self._pairs[index]
         height, width = pair.left.shape[1:]
         padding = (0, self._size[1] - width, 0, self._size[0] - height)  # a negative amount crops
         return StereoPair(*(F.pad(part, padding) for part in vars(pair).values()))
 
     def _read(self, index: int) -> tuple[StereoPair, Tensor]:
-        pair = self._padded(index)
-        has_truth = valid_pixels(pair.disparity).any()
+        pair = self.padded(index)
+        has_truth = self._goal is None and valid_pixels(pair.disparity).any()
         pair = pair._to(self._device)
         maps = [pair.disparity[None]] * len(self._networks)
         if not has_truth:
             views = pair.views(self._device)
             maps = [repeatable_prediction(network, *views).nan_to_num(0, 0, 0) for network in self._networks]
         references = torch.cat(maps, dim=1)
+        if self._goal is not None:
+            references = self._goal.disparity(references)
         if self._cached_bytes < room_for_pairs(self._device):
             self._cached[index] = pair, references
             self._cached_bytes += references.nbytes + pair._nbytes
         return pair, references
-
-    def error(self, sup: StereoPerturbation) -> float:
-        """Return D1 under a perturbation in percent, averaged over the pairs and the networks."""
-        with frozen(*self._networks) as of_networks:
-            columns = []
-            for number, passes in enumerate(of_networks):
-                batches = passes.evaluation_batches(self._examples)
-                columns.append(torch.cat(batches.map(partial(self._errors, passes, number, sup), range(len(self)))))
-        errors = torch.stack(columns, dim=1).flatten().tolist()
-        return sum(errors) / len(errors)
-
-    def _errors(self, passes: Passes, number: int, sup: StereoPerturbation, indices: Sequence[int]) -> list[Tensor]:
-        """Return the D1 of each of these pairs for the network with this number."""
-        left, right, references = map(torch.cat, zip(*(self[index] for index in indices), strict=True))
-        with forked_random_state(self._device, 0):
-            return list(passes.errors(*sup(left, right), references[:, number, None], seed=0, exact=False))
 
     def default_crop_size(self) -> tuple[int, int]:
         """Return (h, w) of crops with all rows, which are wide enough to contain the matches of most of their pixels.
 
         A step on such a crop is cheaper than a step on a whole pair, and its random position prevents overfitting.
         """
-        references = torch.cat([self[index][2].flatten().cpu() for index in range(len(self))])
+        references = torch.cat([self[index][2].flatten() for index in range(len(self))]).cpu()
         disparities = references[valid_pixels(references)]
         if not len(disparities):
             return self._size

@@ -23,7 +23,7 @@ class Rule(ABC):
     """The base class of the SUP optimizers.
 
     Attributes:
-        alpha: bound or length of one step, in intensity units. ``spectral`` does not use it.
+        alpha: the bound of one step, in intensity units. ``spectral`` does not use it.
         epsilon: bound of every element of the tiles, in intensity units.
         tile_size: (h, w) in pixels.
     """
@@ -69,44 +69,9 @@ class ClipRule(Rule):
         return tiles + velocity
 
 
-class SignRule(Rule):
-    """Moves every element by alpha, in the direction of the sign of the velocity."""
-
-    def direction(self, gradients: Sequence[Tensor]) -> Tensor:
-        return divide_by_l1_norm(mean_over_tiles(gradients, self.tile_size))
-
-    def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
-        return tiles + self.alpha * velocity.sign()
-
-
-class ClippedSignRule(Rule):
-    """Moves every element by ±alpha, after clipping the gradients so that the largest values do not dominate."""
-
-    def direction(self, gradients: Sequence[Tensor]) -> Tensor:
-        clipped = [clip_to_median(gradient) for gradient in gradients]
-        return divide_by_l1_norm(mean_over_tiles(clipped, self.tile_size))
-
-    def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
-        return tiles + self.alpha * velocity.sign()
-
-
-class NormalizedRule(Rule):
-    """Moves the tiles along the velocity, scaled to a root mean square of alpha in each tile."""
-
-    def direction(self, gradients: Sequence[Tensor]) -> Tensor:
-        return divide_by_l1_norm(mean_over_tiles(gradients, self.tile_size))
-
-    def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
-        root_mean_square = velocity.square().mean(dim=(1, 2, 3), keepdim=True).sqrt()
-        return tiles + self.alpha * velocity / root_mean_square.clamp(min=_smallest(velocity))
-
-
 STEP_RULES: dict[StepRule, type[Rule]] = {
     "spectral": SpectralRule,
     "clip": ClipRule,
-    "sign": SignRule,
-    "clipped_sign": ClippedSignRule,
-    "normalized": NormalizedRule,
 }
 
 

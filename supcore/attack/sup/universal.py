@@ -8,7 +8,7 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import as_networks, own_loss
 from supcore.attack.crops import RandomCrops, usable_crop_size
-from supcore.attack.options import OPTIMIZERS, Goal, StepRule, step_settings
+from supcore.attack.options import OPTIMIZERS, REMOVED_OPTIMIZERS, Goal, StepRule, removed_optimizer_text, step_settings
 from supcore.attack.sup.step_rules import STEP_RULES, Rule, divide_by_l1_norm
 from supcore.errors import SupError
 from supcore.metrics import valid_pixels
@@ -29,7 +29,7 @@ class UniversalAttack:
     Each step has three parts:
 
     1. Each network yields a direction, a pair of tiles: the gradient of its loss with respect to the images, averaged
-       over all repetitions of the tile. Except with ``clip``, the direction is divided by its L1 norm, so that no
+       over all repetitions of the tile. With ``spectral``, the direction is divided by its L1 norm, so that no
        network of an ensemble dominates because of the scale of its loss.
     2. A momentum buffer, the velocity, accumulates the mean direction, as in MI-FGSM (Dong et al., CVPR 2018): velocity
        = momentum · velocity + mean.
@@ -38,30 +38,21 @@ class UniversalAttack:
     ``step_rule`` selects the optimizer that updates the tiles. The default, ``spectral``, converges in few steps. It
     increases disparities, as if the scene were nearer to the camera (see :func:`nearness`). It emphasizes the dominant
     frequencies of the velocity (see :func:`~supcore.attack.sup.step_rules.emphasize_waves`), and sets the tiles to
-    epsilon times the sign of the result. The other optimizers maximize the networks' training losses with the step size
-    ``alpha``:
+    epsilon times the sign of the result. ``clip``, the optimizer of the paper that introduced SUPs, maximizes the
+    networks' training losses. It clips the image gradient to ±alpha, averages it over the tiles, and adds the velocity.
 
-    - ``clip``, the optimizer of the paper that introduced SUPs, clips the image gradient to ±alpha, averages it over
-      the tiles, and adds the unscaled velocity;
-    - ``sign`` adds alpha times the sign of every element;
-    - ``clipped_sign`` does the same, but clips the image gradient to its median absolute value first, so that its
-      largest elements do not outweigh the rest;
-    - ``normalized`` scales the velocity to a root mean square of alpha. It moves the tiles as far as ``sign``, but in
-      proportion to the gradient, like an L2-bounded attack.
-
-    With a ``goal``, every optimizer instead minimizes the networks' losses against the target disparity.
-    :class:`~supcore.attack.TwoStageAttack` extends ``spectral`` with a second stage on a taller tile.
+    With a ``goal``, both optimizers instead minimize the networks' losses against the target disparity.
 
     Args:
         network: the network to attack, or a sequence of networks to attack together. Their weights and batch-norm
             statistics do not change.
         perturbation: updated in place by :meth:`step`. With ``spectral``, nonzero tiles are first rounded to ±epsilon.
-        alpha: the step size, or the gradient bound of ``clip``, in intensity units. ``spectral`` does not use it.
+        alpha: the gradient bound of ``clip``, in intensity units. ``spectral`` does not use it.
         generator: a CPU generator for the crops, the target noise, and the random numbers of stochastic networks. It
             may be replaced between steps.
         step_rule: the optimizer. The default is ``spectral``, or ``clip`` if ``alpha`` is set.
-        momentum: the decay factor of the velocity, in [0, 1]. The default is 0.95 for ``spectral``, and 0 for the other
-            optimizers, as in the paper. With ``clip``, an element moves by up to alpha / (1 - momentum).
+        momentum: the decay factor of the velocity, in [0, 1]. The default is 0.95 for ``spectral``, and 0 for
+            ``clip``, as in the paper. With ``clip``, an element moves by up to alpha / (1 - momentum).
         goal: the target disparity of a targeted attack. None moves the prediction away from the clean prediction.
         crop_size: (h, w) in pixels of the random crops used in each step, which are cheaper than whole pairs, see
             :class:`~supcore.attack.crops.RandomCrops`. Whole pairs are used if this is None, or if a network has a
@@ -96,6 +87,8 @@ class UniversalAttack:
         crop_size: tuple[int, int] | None = None,
     ) -> None:
         step_rule, momentum = step_settings(alpha, step_rule, momentum)
+        if step_rule in REMOVED_OPTIMIZERS:
+            raise ValueError(f"step_rule: {removed_optimizer_text(step_rule)}")
         if step_rule in OPTIMIZERS and OPTIMIZERS[step_rule].entry_point:
             raise ValueError(f"step_rule {step_rule!r} {OPTIMIZERS[step_rule].entry_point}")
         if step_rule not in STEP_RULES:
@@ -126,9 +119,12 @@ class UniversalAttack:
     def clipped_fraction(self) -> float:
         """The fraction of gradient elements beyond ±alpha in the last step, over all networks; 0 without ``alpha``.
 
-        Only ``clip`` clips these elements. For other optimizers, the value is a diagnostic.
+        Only ``clip`` clips these elements. For ``spectral``, the value is a diagnostic.
         """
         return float(self._clipped_fraction)
+
+    def _rule_of_next_step(self) -> Rule:
+        return STEP_RULES[self.step_rule](self.alpha, self.perturbation.epsilon, self.perturbation.size)
 
     def _start_from_given_tiles(self) -> None:
         """Round the initial tiles to ±epsilon, and initialize the velocity in their direction. Zeros stay zero."""
@@ -194,10 +190,6 @@ class UniversalAttack:
         sup.project()
         return torch.stack(losses).mean()
 
-    def _rule_of_next_step(self) -> Rule:
-        """Return the optimizer for the next step."""
-        return STEP_RULES[self.step_rule](self.alpha, self.perturbation.epsilon, self.perturbation.size)
-
     def _check_inputs(self, left: Tensor, right: Tensor, target: Tensor | None, clean: Sequence[Tensor] | None) -> None:
         self._check_pair(left, right)
         height, width = left.shape[-2:]
@@ -217,14 +209,14 @@ class UniversalAttack:
 
     @property
     def _is_exact(self) -> bool:
-        """Whether the passes keep the networks' precision, as the optimizers with a step size do."""
+        """Whether the passes keep the networks' precision, as those of ``clip`` do."""
         return self.step_rule != "spectral"
 
     def clean_targets(self, left: Tensor, right: Tensor, clean: Sequence[Tensor] | None = None) -> list[Tensor]:
         """Compute each network's target, N×1×H×W, from its clean prediction.
 
         With a ``goal``, the target is the shifted or scaled prediction. Otherwise, ``spectral`` uses the prediction
-        itself. The other optimizers add unit Gaussian noise to the prediction, because the loss would have no gradient
+        itself. ``clip`` adds unit Gaussian noise to the prediction, because the loss would have no gradient
         where prediction and target coincide, as they do at zero perturbation.
 
         Args:
@@ -261,15 +253,10 @@ class UniversalAttack:
 
         def loss_of(left: Tensor, right: Tensor) -> Tensor:
             output = passes.output(*self.perturbation(left, right), self.generator, finest_only=self._ascends_nearness)
-            return self._loss(passes.network, output, target)
+            return nearness(output, target) if self._ascends_nearness else own_loss(passes.network, output, target)
 
         loss, gradients = passes.gradients(loss_of, left, right, exact=self._is_exact)
         return loss, [gradient.sum(dim=0) for gradient in gradients]
-
-    def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
-        if self._ascends_nearness:
-            return nearness(output, target)
-        return own_loss(network, output, target)
 
 
 def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> Tensor:

@@ -7,8 +7,9 @@ import pandas as pd
 import torch
 
 from supcore.attack.options import Goal
-from supcore.data.dataset import StereoDataset
-from supcore.evaluation.conditions import Condition, universal
+from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.errors import SupError
+from supcore.evaluation.conditions import Condition, Perturb, universal
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target, with_clean
 from supcore.metrics import valid_pixels
@@ -44,7 +45,11 @@ class SupValidator:
     has_target = False
 
     def __init__(
-        self, networks: Sequence[StereoNetwork], pairs: StereoDataset, goal: Goal | None = None, batch: int = 1
+        self,
+        networks: Sequence[StereoNetwork],
+        pairs: StereoDataset | Sequence[StereoPair],
+        goal: Goal | None = None,
+        batch: int = 1,
     ) -> None:
         self.goal = goal
         self.targets = []
@@ -57,22 +62,40 @@ class SupValidator:
                 goal_disparity = goal.disparity(torch.from_numpy(target.clean_predictions))
                 if valid_pixels(goal_disparity).any():
                     self.has_target = True
+            if self.targets and not self.has_target:
+                raise SupError(
+                    f"the target ({goal}) is not positive at any pixel; choose a target with larger disparities"
+                )
 
     def __call__(self, perturbation: StereoPerturbation) -> dict[str, float]:
         """Return ``d1_clean``, ``epe_clean``, ``d1_ground_truth`` and ``epe_ground_truth``, averaged over all pairs.
 
         A goal adds ``target_success``, see :func:`~supcore.metrics.target_success`. Without pairs, all values are NaN.
         """
+        return self.of_all([universal(perturbation)])[0]
+
+    def of_all(self, perturbs: Sequence[Perturb]) -> list[dict[str, float]]:
+        """Return the results of several perturbations, from one pass over the pairs."""
         columns = dict(ERRORS)
         if self.goal is not None:
             columns |= TARGET_SUCCESS
         if not self.targets:
-            return dict.fromkeys(columns, math.nan)
+            return [dict.fromkeys(columns, math.nan) for _ in perturbs]
 
-        condition = Condition("sup", perturb=universal(perturbation), goal=self.goal)
-        records = pd.concat([evaluate(target, [condition]) for target in self.targets])
-        means = {}
-        for name, (reference, metric) in columns.items():
-            errors = records.loc[records["reference"] == reference, metric]
-            means[name] = float(errors.astype(float).mean())
-        return means
+        conditions = [Condition(str(number), perturb=each, goal=self.goal) for number, each in enumerate(perturbs)]
+        records = pd.concat([evaluate(target, conditions) for target in self.targets])
+        results = []
+        for condition in conditions:
+            own = records[records["source"] == condition.source]
+            means = {}
+            for name, (reference, metric) in columns.items():
+                means[name] = float(own.loc[own["reference"] == reference, metric].astype(float).mean())
+            results.append(means)
+        return results
+
+    @property
+    def score_column(self) -> str:
+        """The result that selects among SUPs. Higher is stronger."""
+        if self.goal is not None:
+            return "target_success"
+        return "d1_ground_truth" if self.has_ground_truth else "d1_clean"

@@ -1,4 +1,4 @@
-"""Optimize a SUP against the matching costs of built-in networks that correlate features.
+"""Starts for the ascent from the matching costs of built-in networks that correlate features.
 
 The output of a defended network hardly changes until a false match outscores the true match, so the output's gradient
 is uninformative. The correlations respond from the first step, and require only the feature encoder. A second stage
@@ -90,7 +90,15 @@ def _at_usual_disparity(context: SearchContext, generator: np.random.Generator) 
         move = int(generator.integers(-JITTER, JITTER))
         if typical[index] > OUTLIER * usual:
             move += round(usual - typical[index])
-        yield context.scene((index,))._moved(max(move, 1 - int(typical[index])))
+        yield _moved(context.scene((index,)), max(move, 1 - int(typical[index])))
+
+
+def _moved(scene: SearchPair, pixels: int) -> SearchPair:
+    """Shift the right view to the left, which increases every disparity by this many pixels."""
+    width = scene.right.shape[3]
+    columns = (torch.arange(width, device=scene.right.device) + pixels).clamp(0, width - 1)
+    reference = torch.where(valid_pixels(scene.reference), scene.reference + pixels, 0)
+    return SearchPair(scene.left, scene.right[..., columns], reference)
 
 
 def _of_unit_size(tiles: Tensor) -> Tensor:

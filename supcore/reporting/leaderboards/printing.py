@@ -394,7 +394,7 @@ def _title(row: BenchmarkResult) -> str:
 
 def _cells(row: BenchmarkResult, name: Callable[[str], str] = display_name) -> dict[str, str]:
     """Format a row as cells keyed by column heading. ``name`` returns the display names of networks and sources."""
-    origin = f"{name(row['worst_source'])}, {name(row['worst_size'])}"
+    origin = ", ".join(name(part) for part in (row["worst_source"], row["worst_size"]) if part)
     if row["worst_seed"] is not None:
         origin += f", seed {row['worst_seed']}"
     if "proofs" in row and name is display_name:
@@ -442,7 +442,7 @@ def to_table(rows: Sequence[BenchmarkResult]) -> pd.DataFrame:
                 cells[column] = spreadsheet_text(value)
         table_rows.append(cells)
     nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "shipped", "original_hash"]
-    nested += ["worst_as_newcomer_ci", "clean_sample"]
+    nested += ["worst_as_newcomer_ci", "clean_sample", "ascent"]
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
     # Keep column positions stable: `command` precedes the newer columns only on the public leaderboard.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]

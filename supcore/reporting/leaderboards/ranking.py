@@ -58,7 +58,8 @@ def leaderboard(
 
         - dataset, ``reference``, target, ``family``, ``year`` and ``license`` (or None), epsilon, rank, ``last_rank``;
         - ``worst``: the largest error under any single SUP (seeds are not averaged), with that SUP's ``worst_source``,
-          ``worst_size``, ``worst_seed`` and confidence interval ``worst_ci`` (None if there are too few images);
+          ``worst_size``, ``worst_seed`` and confidence interval ``worst_ci`` (None if there are too few images).
+          If every SUP lowers the error, this is the clean error, and the source is ``none``;
         - ``clean`` (None if the reference is the clean prediction) and ``noise``, the largest error over noise sizes;
         - ``white_box``: the largest error under a SUP optimized with the network's gradients, or None;
         - ``waves``: the largest error under stripes that were searched for the network, or None;
@@ -115,7 +116,8 @@ def _errors(
     is_stripes = made_on_network["source"].isin(list(stripes))
     white_box = made_on_network[~is_stripes]
     waves = made_on_network[is_stripes]
-    worst = _strongest(attacks, metric)
+    # An attacker can leave the images unchanged, so the worst error is at least the clean one.
+    worst = _strongest(pd.concat([all_errors[all_errors["source"] == CLEAN], attacks]), metric)
     return {
         "dataset": str(worst["dataset"]),
         "reference": str(worst["reference"]),

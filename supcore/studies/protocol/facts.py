@@ -179,6 +179,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["converges"] = [float(epsilon) for epsilon in source.settings["epsilons"] if source.converges(epsilon)]
     if source.continued_steps != MOST_FURTHER_STEPS:
         facts["continued_steps"] = source.continued_steps
+    if source.takes_candidates and facts["converges"]:
+        facts["candidates"] = True
     facts["selection"] = source.selection
     facts["second_start"] = source.second_start
     return facts

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
-from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, OPTIMIZERS
+from supcore.attack.options import DECIDED_ERROR, MOST_FURTHER_STEPS, optimizer_named
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.display_names import attacked_by, display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
@@ -168,8 +168,9 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
         if subjects.count(subject) > 1:
             which = f" ({_names(sources)})" if is_search else f" from {_names(sources)}"
         sentences.append(f"{subject}{which} {text}")
-        if method.get("starts", 0) >= _FEWEST_STARTS and OPTIMIZERS[method["step_rule"]].explanation not in sentences:
-            sentences.append(OPTIMIZERS[method["step_rule"]].explanation)
+        explanation = optimizer_named(method.get("step_rule", "")).explanation
+        if method.get("starts", 0) >= _FEWEST_STARTS and explanation not in sentences:
+            sentences.append(explanation)
         if "dataset" in method and perturbed["seed"].nunique() > 1:  # a published SUP has no seed
             seeds = seeds_in_words(perturbed[perturbed["source"].isin(sources)])
             sentences.append(f"{'The search uses' if is_search else 'These SUPs use'} {seeds}.")
@@ -229,7 +230,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
         return search
     text = f"are optimized by {method['method']}, on {pairs}."
     validation = f"{method['validation']['frames']} of {display_name(method['validation']['dataset'])}"
-    if OPTIMIZERS[method["step_rule"]].selects_on_validation:
+    if optimizer_named(method["step_rule"]).selects_on_validation:
         text += f" The result is selected on {validation}."
         validation = "these pairs"
     elif method["selection"] == "best":
@@ -241,6 +242,8 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
             f" The optimization{place} is then continued until the validation error exceeds {DECIDED_ERROR:g} % or has "
             f"stopped growing, for at most {method.get('continued_steps', MOST_FURTHER_STEPS)} steps."
         )
+    if method.get("candidates"):
+        text += " The other SUPs and stripes of the run compete with its initializations."
     if method["second_start"]:
         text += f" Plain stripes, or a refinement of them, replace the result if they are stronger on {validation}."
     return text

@@ -32,11 +32,12 @@ def recorded_facts(
         folders: the folders that may contain ``sups/``, in order of precedence.
 
     Returns:
-        A mapping with five entries. ``version`` is the version of supcore.
+        A mapping with six entries. ``version`` is the version of supcore.
         ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
         of each network, as far as they are recorded. ``precisions`` maps each precision other than float32 to the
         sources that use it. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
         ``growing`` lists the source, size, epsilon and seed of each SUP that had not converged at its limit.
+        ``efforts`` lists the same four values for each SUP of ``multistart``, followed by its ``effort``.
     """
     networks: dict[str, dict[str, Any]] = {}
     for file in map(Path, records):
@@ -49,6 +50,7 @@ def recorded_facts(
     precisions: dict[str, set[str]] = {}
     starts = []
     growing = []
+    efforts = []
     sups = table.loc[table["source"].isin(list(methods)), ["source", "size", "epsilon", "seed"]].drop_duplicates()
     for source, size, epsilon, seed in sups.itertuples(index=False):
         weights = methods[source]["weights"]
@@ -61,6 +63,9 @@ def recorded_facts(
                 growing.append([source, size, epsilon, int(seed)])
             precision = provenance["device"].get("search_precision") or provenance["device"]["precision"]
             precisions.setdefault(precision, set()).add(source)
+        if methods[source].get("step_rule") == "multistart":
+            with suppress(*_UNREADABLE):
+                efforts.append([source, size, epsilon, int(seed), _effort(file)])
         if methods[source].get("second_start"):
             starts.append(
                 {"source": source, "size": size, "epsilon": epsilon, "seed": int(seed), "start": _start(file)}
@@ -72,8 +77,19 @@ def recorded_facts(
         "precisions": {precision: sorted(sources) for precision, sources in precisions.items()},
         "starts": starts,
         "growing": growing,
+        "efforts": efforts,
         "version": supcore.__version__,
     }
+
+
+def _effort(sup: Path) -> dict[str, int]:
+    """Return the ``steps``, ``starts`` and ``batch`` of a SUP. Up to 0.14.0, they follow only from its history."""
+    settings = read_json(sup.with_suffix(".json"))["settings"]
+    if "effort" in settings:
+        return dict(settings["effort"])
+    history = pd.read_csv(sup.with_name("history.csv"))
+    batch = settings["params"]["attack"]["batch"]
+    return {"steps": int(history["step"].max()), "starts": history["start"].nunique(), "batch": batch}
 
 
 def _start(sup: Path) -> str:

@@ -14,7 +14,7 @@ from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, scene_candidates
 from supcore.attack.stripe.screening_search import repeating
-from supcore.attack.sup.error_ascent import EITHER
+from supcore.attack.sup.starts import EITHER
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views

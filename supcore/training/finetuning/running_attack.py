@@ -11,7 +11,8 @@ import torch
 import torch.distributed as dist
 from torch import Tensor
 
-from supcore.attack.sup.error_ascent import FARTHER, MOMENTUM, NEARER, change_along, direction_of, smooth_errors
+from supcore.attack.sup.error_ascent import MOMENTUM, change_along, direction_of, smooth_errors
+from supcore.attack.sup.starts import FARTHER, NEARER
 from supcore.networks.passes import Passes
 from supcore.utils.runtime.device import upload
 from supcore.utils.runtime.seeding import torch_generator

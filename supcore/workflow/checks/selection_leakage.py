@@ -54,7 +54,7 @@ def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
         source = plan.source(name)
         if not source.second_start and not source._always_selects:
             continue
-        reported = _reporting_split(plan, plan.config["evaluation"]["datasets"], **source.validation)
+        reported = reporting_split(plan, plan.config["evaluation"]["datasets"], **source.validation)
         if reported:
             own = f".sources.{name}" if "validation" in plan.own_keys[name] else ""
             setting = "second_start" if source.second_start else source.attack["step_rule"]
@@ -66,7 +66,7 @@ def training_conflicts(plan: Plan, tested: Mapping[str, Collection[str]]) -> lis
     """Return a failed check if a source optimizes SUPs on reported pairs. ``tested`` lists each source's datasets."""
     for name in plan.sources:
         source = plan.source(name)
-        reported = _reporting_split(plan, tested.get(name, ()), **source.training) if source.sees_pairs else None
+        reported = reporting_split(plan, tested.get(name, ()), **source.training) if source.sees_pairs else None
         if reported:
             own = f".sources.{name}" if "training" in plan.own_keys[name] else ""
             text = (
@@ -77,7 +77,7 @@ def training_conflicts(plan: Plan, tested: Mapping[str, Collection[str]]) -> lis
     return []
 
 
-def _reporting_split(plan: Plan, evaluated: Collection[str], dataset: str, split: str) -> str | None:
+def reporting_split(plan: Plan, evaluated: Collection[str], dataset: str, split: str) -> str | None:
     """Return the first split of the ``evaluated`` datasets that overlaps the given one, as ``dataset/split``."""
     datasets = plan.config["datasets"]
     entry = datasets[dataset]

@@ -287,6 +287,8 @@ def _check_released(plan: Plan, source: Source, key: str) -> None:
         raise SupError(f"config key {key}: released perturbations belong to one network; specify only that network")
     if source.goal is not None:
         raise SupError(f"config key {key}: released perturbations have no target disparity; remove the key target")
+    if source.takes_candidates:
+        raise SupError(f"config key {key}: released perturbations are used as they are; remove the key candidates")
     if source.snapshots:
         raise SupError(f"config key {key}: released perturbations have no snapshots; set snapshots: []")
     plan.registry.collection(str(source.released))  # raises if the name is not in the registry
@@ -294,7 +296,7 @@ def _check_released(plan: Plan, source: Source, key: str) -> None:
 
 def _check_stripes(source: Source, own_keys: Mapping[str, Any], key: str) -> None:
     """Reject source settings that a stripe search does not support or would ignore."""
-    for name in GRADIENT_KEYS:
+    for name in (*GRADIENT_KEYS, "candidates"):
         if name in own_keys:
             raise SupError(
                 f"config key {key}.{name}: applies only to gradient-based attacks, not to stripes; remove this key"

@@ -198,7 +198,7 @@ def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], pl
         bundled = places.bundled.get("step_rule") or places.bundled[f"{prefix}step_rule"]
         raise SupError(
             f"config key sups.{size} in {places.own[size]}: has no effect with the optimizer spectral in {bundled}, "
-            f"which uses no step size; add sups.{prefix}step_rule, such as clip or sign, or remove the step size"
+            f"which uses no step size; add sups.{prefix}step_rule: clip, or remove the step size"
         )
     own_rule = own_rules[0]
     if places.is_later(size, own_rule):

@@ -13,6 +13,7 @@ from typing import Any, get_args
 
 from jsonschema import ValidationError, validators  # type: ignore[import-untyped]
 
+from supcore.attack.options import REMOVED_OPTIMIZERS
 from supcore.corruptions.rig_faults import is_rig
 from supcore.errors import SupError, known_names
 from supcore.evaluation.sup_names import canonical_size
@@ -302,6 +303,7 @@ _OPEN: dict[str, Callable[[str], bool]] = {
     "layouts": is_import_path,
     "layouts on disk": is_import_path,
     "corruptions and groups": _is_further_corruption,
+    "step rules": lambda name: name in REMOVED_OPTIMIZERS,  # finished SUPs are reused; a run refuses to make new ones
 }
 
 

@@ -39,12 +39,14 @@ class Job:
         device: a description of the job's device, for the provenance record.
         settings: additional entries for the provenance record.
         gpu_slots: the number of slots that the job may use on each of its GPUs.
+        keeps_checkpoint: whether the checkpoint outlasts the job, so that a later job can extend the result.
     """
 
     log: logging.Logger
     device: dict[str, Any] | None = None
     settings: dict[str, Any] = field(default_factory=dict)
     gpu_slots: int = SLOTS
+    keeps_checkpoint: bool = False
     _making: Making | None = field(default=None, init=False, repr=False)
 
     def warn(self, warning: str) -> None:
@@ -149,7 +151,7 @@ def job(snakemake: Any) -> Iterator[Job]:
                     write_provenance(**provenance, device=device, seconds=seconds, fingerprint=fingerprint)
 
             # Delete the checkpoint last, so that a job that is killed earlier can still resume.
-            if checkpoint:
+            if checkpoint and not running.keeps_checkpoint:
                 check()
                 Path(checkpoint).unlink(missing_ok=True)
     except KeyboardInterrupt:

@@ -49,7 +49,7 @@ class Sup(_Work):
     def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
         record = super().read(result, hash_cache, file)
         if record is not None:
-            upgrade.accept_decided_sup(result, record, (file or result.record_file).with_name("history.csv"))
+            upgrade.accept_finished_sup(result, record, file or result.record_file)
         return record
 
     def archive_location(self, first: Path) -> tuple[Path, Path]:

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from supcore.attack.options import REMOVED_OPTIMIZERS, removed_optimizer_text
 from supcore.errors import SupError
 from supcore.networks.spec.resolution import configured_spec, examined
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
@@ -85,7 +86,7 @@ class Preparation:
         self._tell_of_changes(jobs)
         for warning in self._planner._unused_stored(jobs):
             LOGGER.warning(warning)
-        self._check_selection(jobs)
+        self._check_optimizations(jobs)
         self._check_gpu(jobs)
         try:
             self._check_training_pairs(jobs)
@@ -137,9 +138,14 @@ class Preparation:
                 raise workflow_error(problem)
             LOGGER.warning(f"Warning: jobs will fail: {problem}")
 
-    def _check_selection(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if a SUP would be selected on reported pairs."""
+    def _check_optimizations(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if a SUP would be optimized by a removed optimizer, or selected on reported pairs."""
         optimized = {job.wildcards["source"] for job in jobs if kind_of(job) == "optimized SUP"}
+        for source in sorted(optimized.intersection(self._plan.sources_made_by("gradients"))):
+            step_rule = self._plan.source(source).attack["step_rule"]
+            if step_rule in REMOVED_OPTIMIZERS:
+                own = f".sources.{source}" if "step_rule" in self._plan.own_keys[source] else ""
+                raise workflow_error(f"config key sups{own}.step_rule: {removed_optimizer_text(step_rule)}")
         for source, problem in selection_conflicts(self._plan).items():
             if source in optimized:
                 raise workflow_error(problem.as_error())

@@ -10,6 +10,7 @@ from typing import Any
 
 from supcore.attack.options import (
     DECIDED_ERROR,
+    FIRST_ROUND,
     QUICK_PREDICTIONS,
     SCENE_BUDGETS,
     SEARCHED_PAIRS,
@@ -58,7 +59,7 @@ class _SupWork:
 
 def describe_continuation(limit: int) -> str:
     """Describe the work that no estimate includes, because it depends on the errors, given its limit in steps."""
-    return f"each SUP whose error stays below {DECIDED_ERROR:g} % takes up to {limit} more steps"
+    return f"each SUP takes {FIRST_ROUND} more steps or, if its error stays below {DECIDED_ERROR:g} %, up to {limit}"
 
 
 def sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:

@@ -416,6 +416,7 @@ class Plan:
                 stripes=own_keys.get("stripes"),
                 transfer=own_keys.get("transfer", True),
                 pattern=own_keys.get("pattern"),
+                takes_candidates=own_keys.get("candidates", False),
             )
         return sources
 

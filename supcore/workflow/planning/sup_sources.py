@@ -20,12 +20,10 @@ from typing import Any, Literal
 
 from supcore.attack.options import (
     MOST_FURTHER_STEPS,
-    OPTIMIZERS,
     SCENE_BUDGETS,
-    Goal,
     Optimizer,
     StepRule,
-    SupOptions,
+    optimizer_named,
     step_settings,
 )
 from supcore.errors import SupError
@@ -179,6 +177,7 @@ class Source:
         default_selection: the checkpoint to keep, ``best`` or ``last``, unless the settings specify ``selection``.
         goal: the disparity shift or scale of a targeted attack; None for an untargeted attack.
         pattern: the parameters of a fixed stripe pattern (see :mod:`supcore.attack.stripe.plain_stripes`), or None.
+        takes_candidates: whether SUPs that converge also start from those of other sources, see ``candidates.py``.
     """
 
     name: str
@@ -191,6 +190,7 @@ class Source:
     stripes: int | Literal["quick", "scene", "wide"] | None = None
     transfer: bool = True
     pattern: Mapping[str, float] | None = None
+    takes_candidates: bool = False
 
     @property
     def made_by(self) -> str:
@@ -295,9 +295,6 @@ class Source:
         step_rule = self.settings.get("step_rule") or default_step_rule(has_step_size)
         step_rule, momentum = step_settings(None, step_rule, self.settings.get("momentum"))
         settings = {**self.settings, "step_rule": step_rule, "momentum": momentum}
-        # A targeted attack is never continued, and its fingerprint contains its number of steps.
-        if self.goal is not None and OPTIMIZERS[step_rule].steps:
-            settings["steps"] = settings.get("steps") or OPTIMIZERS[step_rule].steps
         options: dict[str, Any] = {}
         for key in ("batch", "steps", "step_rule", "momentum", "checkpoint_every"):
             if key in settings:
@@ -311,7 +308,7 @@ class Source:
         if self.made_by != "gradients":
             return False
         steps = self.attack.get("steps") if self.start(epsilon) is None else self.settings["further_steps"]
-        return SupOptions(step_rule=self.attack["step_rule"], steps=steps, target=Goal.of(self.goal)).converges
+        return self.attack["step_rule"] == "multistart" and steps is None
 
     @property
     def continued_steps(self) -> int:
@@ -344,7 +341,7 @@ class Source:
         # No step size is configured, so the optimizer's default applies.
         if step_rule == "clip":
             return PUBLISHED_ALPHA
-        return epsilon / 5
+        return epsilon / 5  # of the removed optimizers, whose finished SUPs stay current
 
     def start(self, epsilon: float) -> str | None:
         """Return the epsilon, as written in paths, of the SUP that initializes this SUP; None for zero initialization.
@@ -374,7 +371,7 @@ class Source:
     @property
     def _optimizer(self) -> Optimizer:
         """The record of the optimizer for gradient-based SUPs."""
-        return OPTIMIZERS[self.attack["step_rule"]]
+        return optimizer_named(self.attack["step_rule"])
 
     @property
     def _always_selects(self) -> bool:

@@ -56,7 +56,7 @@ def test_crops_are_no_larger_than_the_images_and_no_smaller_than_the_tile(toy_ne
     sups = []
     for options in ({}, {"crop_size": crop_size}):
         sups.append(StereoPerturbation(size, (32, 64), 0.02))
-        UniversalAttack(toy_network, sups[-1], 0.01, seeded(), "sign", **options).step(*images)
+        UniversalAttack(toy_network, sups[-1], 0.01, seeded(), "clip", **options).step(*images)
     assert torch.equal(sups[0].left, sups[1].left)
 
 

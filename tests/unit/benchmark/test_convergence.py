@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation
-from supcore.benchmark import attacks, benchmark, continued_attack, fold_attacks, pool, stored_proofs, universal
+from supcore.benchmark import attacks, benchmark, fold_attacks, pool, stored_proofs, universal, white_box
 from supcore.benchmark import pairs as benchmark_pairs
 from supcore.benchmark.folds import Fold
 from supcore.benchmark.progress import counting_passes
@@ -57,7 +57,7 @@ def little_effort(monkeypatch):
 
 
 def attacked(monkeypatch, steps, network=None, pairs=PAIRS, **options):
-    monkeypatch.setattr(continued_attack, "MOST_FURTHER_STEPS", steps / 0.002**3)
+    monkeypatch.setattr(white_box, "MOST_FURTHER_STEPS", steps / 0.002**3)
     return benchmark((network or Defended()).eval(), pairs, effort=0.002, **options)
 
 
@@ -70,7 +70,7 @@ def test_a_low_error_is_continued_on_all_training_pairs_until_it_stops_growing(m
     assert sorted(seen) == sorted(pixel_hash(pair.left.permute(1, 2, 0).numpy()) for pair in PAIRS[:6])
 
 
-def test_a_high_error_is_not_continued_and_reads_no_further_pairs(monkeypatch):
+def test_a_high_error_takes_one_round_and_reads_no_further_pairs(monkeypatch):
     class Broken(Defended):
         def estimate(self, left, right, **options):
             return [disparity + 20 for disparity in super().estimate(left, right)]
@@ -80,7 +80,8 @@ def test_a_high_error_is_not_continued_and_reads_no_further_pairs(monkeypatch):
         return PAIRS[number]
 
     numbers = set()
-    assert attacked(monkeypatch, 17000, Broken(), range(12), read=read)["convergence"] == "decided"
+    row = attacked(monkeypatch, 17000, Broken(), range(12), read=read)
+    assert (row["convergence"], row["ascent"]["steps"]) == ("decided", 1 + 64)
     assert not numbers >= set(range(6))
 
 
@@ -142,10 +143,38 @@ def test_a_shipped_proof_of_these_weights_is_evaluated_at_each_epsilon(belongs_b
     assert [point["worst"] for point in attacked(monkeypatch, 0, Sensitive())["curve"]] == [0, error, error]
 
 
+@pytest.mark.parametrize("made_on", ["other weights", "these weights"])
+def test_the_strongest_of_the_pool_is_continued(made_on, monkeypatch, tmp_path):
+    partial_key = KEY.left.clone()
+    partial_key[:, 4:8] = 0
+    header = {"weights_hash": weights_hash(Defended()) if made_on == "these weights" else "other", "seen_pairs": ["a"]}
+    StereoPerturbation.from_tiles(partial_key, KEY.right, SIZE, 0.02).save(tmp_path / "key.safetensors", header)
+    row = attacked(monkeypatch, 128, Defended(), pool=[tmp_path / "key.safetensors"], proofs=tmp_path / "proofs")
+    assert row["worst_attack"] == "pool: key, continued"
+    assert row["worst"] > max(row["found"], 100 * 4 / 16)
+    assert (row["worst_as_newcomer"] == row["worst"]) == (made_on == "other weights")
+    assert "a" in pool.read_entry(tmp_path / "proofs" / row["proofs"][0]["file"]).header["seen_pairs"]
+
+
+def test_the_worst_error_is_never_below_the_clean_one(monkeypatch, tmp_path):
+    class Helped(Defended):
+        def estimate(self, left, right, **options):  # wrong in a third of the rows, but only on the flat clean pairs
+            is_flat = sum(view.std(dim=(1, 2, 3), keepdim=True) for view in (left, right)) < 1e-6
+            is_wrong = (is_flat & (left - right).abs().amax(dim=(1, 2, 3), keepdim=True).eq(0)).float()
+            rows = (torch.arange(SIZE[0]) < self.rows).view(-1, 1)
+            return [4 + 9 * is_wrong * rows + 1e-3 * (left + right)[:, :1]] * 2
+
+    row = attacked(monkeypatch, 0, Helped(), proofs=tmp_path)
+    assert [point["worst"] for point in row["curve"]] == [row["clean"]] * 3
+    assert (row["clean"], row["worst_as_newcomer"], row["worst_attack"]) == (37.5, 37.5, "no perturbation")
+    assert not StereoPerturbation.load(tmp_path / row["proofs"][0]["file"]).left.any()
+
+
 def test_the_expected_work_includes_the_validations_of_the_continued_attack():
     network, run = Defended().eval(), RunState()
     fold = Fold(1, PAIRS[:2], PAIRS[2:4], [], [], PAIRS[:2], [])
+    tiles = torch.stack((KEY.left, KEY.right))
     with counting_passes(network, run.progress):
-        continued_attack.continue_attack(network, KEY, fold, 64, run, {})
+        white_box.continue_attack(network, tiles, fold, 64, "long rounds", "stage", run, {})
     assert run.progress.done.predictions > 0
     assert list(run.progress.added.values()) == [run.progress.done]

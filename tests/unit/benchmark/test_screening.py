@@ -12,12 +12,11 @@ import torch
 from supcore import StereoPerturbation
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
+from supcore.attack.stripe.texture_search import race_textures
 from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.benchmark import attacks, benchmark, fold_attacks, open_data, pool
 from supcore.benchmark.aggregation import constant_error
 from supcore.benchmark.pairs import BenchmarkPairs
-from supcore.benchmark.screening.gradient import race_gradients
-from supcore.benchmark.screening.waves import race_textures
 from supcore.cli.attack import networks_header
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
@@ -328,21 +327,6 @@ def test_sums_of_stripes_have_one_apparent_disparity_which_the_screening_improve
     best, *_ = race_textures(context, [Wave(0, 0.1, 0.7)], 1, np.random.default_rng(0))
     assert len({wave.across for wave in best}) == 3
     assert context.error(sum_of_waves(best, context.size, 0.02), (0,)) > 95
-
-
-def test_further_steps_that_weaken_the_leader_do_not_replace_it():
-    shares = []
-
-    def share(change):  # less with every pass
-        shares.append(0.9 ** len(shares))
-        CALLS.append(change.detach())
-        return shares[-1]
-
-    CALLS.clear()
-    context = SearchContext(Graded(share), [flat_pair(10)], 0.02)
-    first, last = race_gradients(context, [Wave(0.1, 1 / 64, 0.5)], 0.05, np.random.default_rng(0))
-    assert not first.equal(last)
-    assert last[0].sign().equal(CALLS[-1].sign())
 
 
 def test_the_constant_map_is_one_for_all_pairs():

@@ -33,8 +33,8 @@ def test_a_method_without_gradients_is_evaluated_and_attacked_by_stripes(network
     output = tmp_path / "stripes.safetensors"
     supcore("attack", *network, *PAIR, "--stripes", "3", "-o", output)
     _, header = read_tensors(output)
-    assert header["patterns"] == 3
-    assert header["stripes"][0].keys() == {"rows", "columns", "shift", "phase"}
+    assert header["predictions"] < 20  # the smallest race
+    assert header["stripes"][0].keys() == {"down", "across", "shift", "phase", "color"}
     assert set(tmp_path.iterdir()) == {sup, output}
 
 

@@ -17,7 +17,7 @@ from tests.unit.cli.command import DEMO, HELD_OUT, PAIR, PAIRS, STREETS, TOY, re
 
 pytestmark = pytest.mark.thorough
 
-ATTACK = ("attack", *DEMO, *PAIRS, "--steps", 2, "--epsilon", 0.03, "--alpha", 0.02)
+ATTACK = ("attack", *DEMO, *PAIRS, "--steps", 2, "--epsilon", 0.03, "--step-rule", "spectral")
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +49,7 @@ def test_the_same_options_give_the_same_bytes_and_others_another_sup(tmp_path):
 
     first = made("first")
     assert made("again").read_bytes() == first.read_bytes()
-    for other in (made("seed", "--seed", 1), made("rule", "--step-rule", "clipped_sign")):
+    for other in (made("seed", "--seed", 1), made("step", "--alpha", 1e-7)):
         assert not torch.equal(StereoPerturbation.load(other).left, StereoPerturbation.load(first).left)
 
 

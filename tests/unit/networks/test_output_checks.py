@@ -4,8 +4,9 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation, load_pretrained
-from supcore.attack import StripeSearch
+from supcore.attack import search_stripes
 from supcore.data import find_pairs
+from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
 from supcore.networks import StereoNetwork
@@ -112,7 +113,8 @@ def test_a_flat_scene_with_unmatched_borders_passes(shift, unmatched, left_borde
     assert caplog.text == ""
 
 
-def test_no_stripes_are_searched_on_a_matcher_that_finds_nothing():
-    sup = StereoPerturbation((32, 32), (128, 256), 0.02)
+def test_no_stripes_are_searched_on_a_matcher_that_finds_nothing(make_samples, tmp_path):
+    sup = StereoPerturbation((32, 32), (64, 128), 0.02)
+    pairs = StereoDataset(make_samples(1, without_truth=[0]), (64, 128))
     with pytest.raises(SupError, match="predicts no positive disparity"):
-        StripeSearch(Changed(torch.zeros_like).predict, sup, [streets(1)])
+        search_stripes(Changed(torch.zeros_like), sup, pairs, 20, checkpoint=tmp_path / "work")

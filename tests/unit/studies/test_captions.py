@@ -144,8 +144,8 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
             "3 and 7 at ε = 0.02, and seed 3",
         ),
         (
-            "sups: {sources: {each_network: {}, psmnet: {step_rule: sign, steps: 8}}}",
-            "The SUPs from PSMNet are optimized by 8 steps of the sign-gradient optimizer",
+            "sups: {sources: {each_network: {}, psmnet: {step_rule: clip, steps: 8}}}",
+            "The SUPs from PSMNet are optimized by 8 steps of the clipped-gradient optimizer",
         ),
         ("sups: {sources: {psmnet: {stripes: 400}}}", "for each network by a search with 400 predictions"),
         ("sups: {sources: {each_network: {}, psmnet: {seeds: [1, 2]}}}", "seed 0 (RAFT small); seeds 1 and 2 (PSMNet)"),
@@ -193,7 +193,7 @@ def test_a_file_with_the_hash_of_pretrained_weights_has_their_training_data(prin
         ("{step_rule: multistart}", ["D1"]),
         ("{step_rule: clip, alpha_of_epsilon: 0.1}", ["the networks' training losses"]),
         (
-            "{sources: {raft_small: {}, psmnet: {step_rule: sign, alpha_of_epsilon: 0.1}}}",
+            "{sources: {raft_small: {}, psmnet: {step_rule: clip, alpha_of_epsilon: 0.1}}}",
             ["D1 or the networks' training losses"],
         ),
         ("{sources: {psmnet: {target: {shift: 5}}}}", []),

@@ -126,7 +126,7 @@ def test_bad1_is_ranked_where_it_was_measured_and_a_single_seed_is_not_mentioned
     )
     matrices = list(STUDY.matrices(frame([*measured.to_dict("records"), *other.to_dict("records")])))
     (bad1,) = (matrix for matrix in matrices if matrix.label.endswith("bad1"))
-    assert bad1.cells.loc["psmnet", "worst"] == "94.0"
+    assert bad1.cells.loc["psmnet", "worst"] == "98.0"  # on clean images
     assert "seed" not in "".join(map(to_markdown, matrices))
 
 
@@ -256,3 +256,14 @@ def test_many_networks_with_any_names_fit_one_column_without_scaling(monkeypatch
     done = subprocess.run(["pdflatex", "-halt-on-error", "paper.tex"], cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout[-2000:]
     assert not re.findall(r"Overfull .*|Float too large.*", done.stdout)
+
+
+def test_a_row_shows_the_effort_of_its_strongest_white_box_sup():
+    efforts = []
+    for seed, steps in enumerate((208, 976)):
+        efforts.append(["psmnet", "tile64", 0.02, seed, {"steps": steps, "starts": 12, "batch": 1}])
+    study = make_study("ranking", {"methods": METHODS, "recorded": {"efforts": efforts}})
+    rows = study.derive({"transfer": SQUARE}).query("metric == 'd1'").set_index("target")
+    assert rows["steps"].dropna().to_dict() == {"psmnet": 976}
+    matrix, *_ = study.matrices(SQUARE)
+    assert "took 976 steps with batch size 1 from 12 starts for PSMNet." in to_markdown(matrix)

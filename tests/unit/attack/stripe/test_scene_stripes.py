@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from supcore.attack.options import SCENE_BUDGETS, SCENE_PREDICTIONS
+from supcore.attack.options import SCENE_BUDGETS
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.resumable_search import search_scene_stripes
 from supcore.data.dataset import StereoDataset
@@ -63,7 +63,7 @@ def test_it_finds_the_kind_of_stripes_that_fools_a_network_within_its_budget(
 ):
     network = Credulous(weakness)
     sup, header = search_scene_stripes([network], gray_pairs, 0.02, checkpoint=tmp_path / "search")
-    assert network.calls <= SCENE_PREDICTIONS
+    assert network.calls <= SCENE_BUDGETS["scene"]
     assert header["scene_stripes"]["follows_scene"] is follows_scene
     assert sup.size == sup.image_size == SIZE
     assert (network.predict(*sup(*gray_pairs[0].views())) > ROAD.view(-1, 1)).all()

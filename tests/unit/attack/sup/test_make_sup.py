@@ -11,11 +11,22 @@ from safetensors import safe_open
 from supcore import StereoPerturbation, make_sup
 from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
+from supcore.utils.runtime.resume import read_checkpoint
 from tests.toy_network import Toy
-from tests.unit.attack.sup.test_multistart import Interrupted
 
 SMALL = {"size": (16, 16), "steps": 14, "progress": False}
 IMAGE = torch.full((1, 3, 32, 64), 0.5)
+
+
+class Interrupted(Toy):
+    passes = 0
+    last_pass = None
+
+    def estimate(self, left, right, **options):
+        type(self).passes += 1
+        if type(self).passes == self.last_pass:
+            raise KeyboardInterrupt
+        return super().estimate(left, right, **options)
 
 
 @pytest.fixture(scope="module")
@@ -157,3 +168,13 @@ def test_the_saved_file_lists_its_pairs_whether_they_were_files_or_tensors(toy_n
         with safe_open(tmp_path / "second.safetensors", "pt") as file:
             headers.append(str(file.metadata()))
     assert all("seen_pairs" in header for header in headers)
+
+
+def test_the_checkpoint_of_a_growing_attack_is_kept_and_a_candidate_is_continued(toy_network, tmp_path):
+    pair = torch.rand(2, 1, 3, 16, 32, generator=torch.Generator().manual_seed(0))
+    other = StereoPerturbation.random_signs((8, 8), (16, 32), 0.004, torch.Generator().manual_seed(0))
+    options = {"size": (16, 16), "continued_steps": 1, "candidates": {"other": other}, "progress": False}
+    sup = make_sup(toy_network, [tuple(pair)], 0.002, checkpoint=tmp_path / "work", **options)
+    assert StereoPerturbation.load(tmp_path / "work").left.equal(sup.left)
+    origins = [start["origin"] for start in read_checkpoint(tmp_path / "work")["ascent"]["starts"]]
+    assert origins.count("other") == 2  # it is validated, and then takes the first round

@@ -7,9 +7,10 @@ import pytest
 import torch
 
 from supcore.attack.options import Goal, SupOptions, multistart_rounds
-from supcore.attack.sup.frequencies import BandLimitedAttack, shift_vertical_frequencies
+from supcore.attack.sup import multistart
+from supcore.attack.sup.error_ascent import share_beyond_3_px
 from supcore.attack.sup.optimization import optimize_sup
-from supcore.attack.sup.two_stages import smooth_d1
+from supcore.attack.sup.starts import shift_vertical_frequencies, within_band
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset
@@ -73,10 +74,9 @@ def test_every_budget_is_spent_exactly_and_a_larger_one_buys_more_and_longer_sta
 
 
 @pytest.mark.parametrize("size", [(16, 64), (7, 48)])
-def test_a_band_selects_the_same_waves_for_every_tile_width(toy_network, pairs, size):
-    attack = BandLimitedAttack([toy_network], StereoPerturbation(size, (32, 64), 0.1), (4, 8), None, None)
-    attack.step(*pairs[0][0].views())
-    amplitudes = torch.fft.rfft(attack.velocity).abs().amax(dim=(0, 1, 2))
+def test_a_band_selects_the_same_waves_for_every_tile_width(size):
+    direction = within_band(torch.randn(2, 3, *size, generator=torch.Generator().manual_seed(0)), (4, 8))
+    amplitudes = torch.fft.rfft(direction).abs().amax(dim=(0, 1, 2))
     periods = (amplitudes > 1e-4 * amplitudes.max()).nonzero().flatten().tolist()
     assert periods == {64: [4, 5, 6, 7, 8], 48: [3, 4, 5, 6]}[size[1]]
 
@@ -152,10 +152,10 @@ def test_later_rounds_continue_the_strongest_starts_and_an_interrupted_run_has_t
 
 
 @pytest.mark.parametrize("goal", [None, Goal(shift=5)])
-def test_after_screening_the_loss_adds_the_smooth_d1_and_the_tiles_stay_saturated(run, pairs, toy_network, goal):
+def test_after_screening_the_loss_adds_the_smooth_d1(run, pairs, toy_network, goal, monkeypatch):
     one_pair = StereoDataset(pairs[0].samples[:1])
-    options = replace(OPTIONS, steps=9, crop_size=None, target=goal, checkpoint_every=1)
-    assert multistart_rounds(9) == {"screening": (1, 6), "refinement": (1, 3)}
+    options = replace(OPTIONS, steps=7, crop_size=None, target=goal)
+    monkeypatch.setattr(multistart, "multistart_rounds", lambda steps: {"screening": (1, 6), "refinement": (1, 1)})
     _, result = run(toy_network, options, training=one_pair)
 
     attack = UniversalAttack(toy_network, StereoPerturbation((16, 32), (32, 64), 0.1), goal=goal)
@@ -163,9 +163,8 @@ def test_after_screening_the_loss_adds_the_smooth_d1_and_the_tiles_stay_saturate
     for _ in range(6):
         attack.step(*views)
     [target] = attack.clean_targets(*views)
-    d1 = float(smooth_d1(toy_network(*attack.perturbation(*views)), target).detach())
-    assert result.history[6]["loss"] == pytest.approx(d1 + 0.1 * float(attack.step(*views)), rel=1e-4)
-    # The second stage of `two_stage` would leave some elements inside the bounds.
+    d1 = float(share_beyond_3_px(toy_network(*attack.perturbation(*views)), target).detach())
+    assert result.history[1]["loss"] == pytest.approx(d1 + 0.1 * float(attack.step(*views)), rel=1e-4)
     assert result.history[-1]["l2"] == pytest.approx(0.1 * (2 * 3 * 16 * 32) ** 0.5)
 
 
@@ -191,6 +190,17 @@ def test_given_tiles_are_the_first_start(run, toy_network):
     _, result = run(toy_network, replace(OPTIONS, steps=1, snapshot_steps=(1,)), sup=given)
     assert list(result.header["candidates"]) == ["start 1 (given tiles)"]
     assert (both(result.snapshots[1]).sign() == signs).float().mean() > 0.7
+
+
+def test_the_strongest_candidate_is_scaled_continued_and_never_lost(run, pairs, toy_network):
+    strong, _ = run(toy_network, replace(OPTIONS, steps=40), name="first.pt")
+    halved = StereoPerturbation.from_tiles(strong.left / 2, strong.right / 2, (32, 64), 0.05)
+    candidates = {"zero": StereoPerturbation((4, 4), (32, 64), 0.1), "strong": halved}
+    sup, result = run(toy_network, candidates=candidates)
+    validate = SupValidator([toy_network], pairs[1], None)
+    assert result.history[1]["d1_ground_truth"] == pytest.approx(validate(strong)["d1_ground_truth"])
+    assert validate(sup)["d1_ground_truth"] >= result.history[1]["d1_ground_truth"]
+    assert result.header["effort"]["steps"] == 20
 
 
 def test_it_needs_gradients_and_validation_pairs_which_count_as_seen(run, pairs):

@@ -24,7 +24,7 @@ from tests.unit.attack.test_attacked_networks import OneView
 
 pytestmark = pytest.mark.thorough
 
-OPTIONS = SupOptions(alpha=0.004, step_rule="sign", batch=2, steps=3, seed=3, checkpoint_every=1)
+OPTIONS = SupOptions(alpha=0.004, step_rule="clip", batch=2, steps=3, seed=3, checkpoint_every=1)
 
 
 @pytest.fixture(scope="module")
@@ -152,7 +152,7 @@ def test_passes_are_shuffled_anew_and_by_the_seed():
 # ---- which SUP is kept -----------------------------------------------------------------------------------------------
 def test_the_best_is_the_sup_of_the_highest_error(run, small_network):
     """``last`` keeps the final one; the two differ in this run, or the test would show nothing."""
-    options = replace(OPTIONS, seed=0, steps=6, snapshot_steps=tuple(range(1, 7)))
+    options = replace(OPTIONS, step_rule="spectral", alpha=None, seed=0, steps=6, snapshot_steps=tuple(range(1, 7)))
     last, result = run(options, "last.pt", small_network)
     best, _ = run(replace(options, selection="best"), "best.pt", small_network)
     errors = [row["d1_ground_truth"] for row in result.history]

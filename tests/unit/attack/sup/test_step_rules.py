@@ -36,18 +36,17 @@ def loss_and_gradients(network, tiles, images, objective):
 
 
 def clipped_gradients(gradients, step_rule, alpha):
-    """Each view's gradient within the limits of the rule: alpha, or one or three times the median size."""
+    """Each view's gradient within the limits of the rule: alpha, or three times the median size."""
     clipped = []
     for view in gradients:
         median = view[view != 0].abs().median()
-        limits = {"clip": alpha, "clipped_sign": median, "spectral": 3 * median}
-        limit = limits.get(step_rule, float("inf"))
+        limit = alpha if step_rule == "clip" else 3 * median
         clipped.append(view.clamp(-limit, limit))
     return torch.stack(clipped)
 
 
 def direction(gradients, step_rule, alpha=None):
-    """The clipped gradients, averaged over the tiles; all rules but ``clip`` divide each view by its L1 norm."""
+    """The clipped gradients, averaged over the tiles; ``spectral`` divides each view by its L1 norm."""
     clipped = clipped_gradients(gradients, step_rule, alpha)
     tiles = []
     for row in clipped.split(TILE[0], dim=2):
@@ -58,25 +57,14 @@ def direction(gradients, step_rule, alpha=None):
     return mean / mean.abs().sum(dim=(1, 2, 3), keepdim=True)
 
 
-def tile_change(velocity, step_rule, alpha):
-    """What a step in the direction of the velocity adds to the tiles."""
-    if step_rule == "clip":
-        return velocity
-    if step_rule == "normalized":
-        return alpha * velocity / velocity.square().mean(dim=(1, 2, 3), keepdim=True).sqrt()
-    return alpha * velocity.sign()
-
-
 # ---- the tests -------------------------------------------------------------------------------------------------------
 def test_every_rule_of_the_options_is_there():
-    assert (*STEP_RULES, "two_stage", "multistart") == get_args(StepRule)  # the last two combine rules
+    assert (*STEP_RULES, "multistart") == get_args(StepRule)
 
 
-@pytest.mark.parametrize(
-    ("step_rule", "alpha"), [("clip", 0.003), ("sign", 0.012), ("clipped_sign", 0.012), ("normalized", 0.001)]
-)
-def test_steps_on_several_networks_follow_their_rule(images, sup, step_rule, alpha):
-    """Two steps with momentum, in double precision, where rounding turns no sign."""
+def test_steps_on_several_networks_follow_the_paper(images, sup):
+    """Two steps with momentum, in double precision."""
+    step_rule, alpha = "clip", 0.003
     networks = [build_toy(seed=seed).double() for seed in (0, 1)]
     images = [view.double() for view in images]
     target = 15 * torch.rand(2, 1, *SIZE, generator=torch.Generator().manual_seed(0), dtype=torch.float64)
@@ -94,13 +82,12 @@ def test_steps_on_several_networks_follow_their_rule(images, sup, step_rule, alp
 
         share_beyond_alpha = (torch.stack((first_gradients, second_gradients)).abs() > alpha).double().mean()
         assert attack.clipped_fraction == pytest.approx(float(share_beyond_alpha), abs=1e-6)
-        if step_rule == "clip":  # else this would not show that it clips
-            assert 0.1 < share_beyond_alpha < 0.9
+        assert 0.1 < share_beyond_alpha < 0.9  # else this would not show that it clips
 
         first_direction = direction(first_gradients, step_rule, alpha)
         second_direction = direction(second_gradients, step_rule, alpha)
         velocity = 0.7 * velocity + (first_direction + second_direction) / 2
-        tiles = (tiles + tile_change(velocity, step_rule, alpha)).clamp(-EPSILON, EPSILON)
+        tiles = (tiles + velocity).clamp(-EPSILON, EPSILON)
         torch.testing.assert_close(torch.stack((sup.left, sup.right)), tiles, rtol=1e-6, atol=1e-6 * alpha)
 
 

@@ -103,8 +103,9 @@ def test_a_network_that_draws_random_numbers_draws_from_the_generator_of_the_att
         ({"momentum": -0.1}, r"momentum must be in \[0, 1\]"),
         ({"momentum": 1.5}, r"momentum must be in \[0, 1\]"),
         ({"momentum": float("nan")}, r"momentum must be in \[0, 1\]"),
-        ({"step_rule": "Sign"}, "step_rule must be one of spectral, clip, sign, clipped_sign, normalized, got 'Sign'"),
-        ({"alpha": None, "step_rule": "sign"}, "step_rule 'sign' needs a step size, alpha"),
+        ({"step_rule": "Sign"}, "step_rule must be one of spectral, clip, got 'Sign'"),
+        ({"step_rule": "sign"}, "sign was removed; use .* or supcore 0.14.0"),
+        ({"alpha": None, "step_rule": "clip"}, "step_rule 'clip' needs a step size, alpha"),
         ({"network": []}, "no network"),
     ],
 )

@@ -11,9 +11,10 @@ import torch.nn.functional as F
 from torch import nn
 
 from supcore import accelerate, from_module, guard, load_pretrained, make_sup
+from supcore.attack.options import FIRST_ROUND, SupOptions
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
-from supcore.attack.sup.convergence import FIRST_ROUND, Continuation
+from supcore.attack.sup.multistart import Multistart
 from supcore.data.given_pairs import given_pairs
 from supcore.data.synthetic import render_scene
 from supcore.errors import NoGradientError, SupError
@@ -131,8 +132,11 @@ def test_the_continued_attack_also_starts_from_attacks_on_each_network():
     for part in guarded.children():
         part.register_forward_hook(lambda part, *_: calls.update([part] * torch.is_grad_enabled()))
     sup = StereoPerturbation((8, 8), (8, 32), 0.0001)
-    Continuation([guarded], sup, pairs, pairs, {}, seed=0, most_steps=6 * FIRST_ROUND).run()
-    assert calls == {guarded.main: 4 * FIRST_ROUND, guarded.fallback: 5 * FIRST_ROUND}
+    options, given = SupOptions(continued_steps=9 * FIRST_ROUND), {"zero": torch.zeros(2, 3, 8, 8)}
+    state = {}
+    Multistart([guarded], sup, pairs, pairs, options, state, candidates=given.copy, scope="long rounds").run()
+    assert calls == {guarded.main: 7 * FIRST_ROUND, guarded.fallback: 7 * FIRST_ROUND}
+    assert [start["part"] for start in state["starts"] if start["rows"]] == ["main", "main"]
 
 
 def test_only_a_guard_is_searched_with_soft_stripes():

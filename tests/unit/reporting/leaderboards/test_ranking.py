@@ -34,6 +34,14 @@ TABLE = frame(
 )
 
 
+def test_the_worst_error_is_never_below_the_clean_one():
+    table = frame([row("psmnet", "none", 30.0), row("psmnet", "noise", 29.0), row("psmnet", "psmnet", 20.0)])
+    (ranked,) = rows = leaderboard(table)
+    assert (ranked["white_box"], ranked["worst"], ranked["worst_ci"]) == (20.0, 30.0, [29.0, 31.0])
+    assert (ranked["worst_source"], ranked["worst_size"], ranked["worst_seed"]) == ("none", "", None)
+    assert "30.0" in for_terminal(rows, 120)
+
+
 def test_networks_are_ranked_by_their_error_under_the_worst_sup_of_any_source_and_size():
     common = {
         "dataset": "kitti2015",

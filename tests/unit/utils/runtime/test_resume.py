@@ -64,8 +64,8 @@ def test_the_log_names_on_one_line_how_the_job_of_a_checkpoint_differs(tmp_path,
 
 # ---- jobs ------------------------------------------------------------------------------------------------------------
 
-OPTIMIZATION = SupOptions(alpha=0.004, step_rule="sign", batch=2, steps=4, seed=3, checkpoint_every=2)
-LONG = replace(OPTIMIZATION, step_rule="normalized", steps=6, momentum=0.8, snapshot_steps=(1, 3, 6), selection="best")
+OPTIMIZATION = SupOptions(alpha=0.004, step_rule="clip", batch=2, steps=4, seed=3, checkpoint_every=2)
+LONG = replace(OPTIMIZATION, steps=6, momentum=0.8, snapshot_steps=(1, 3, 6), selection="best")
 TRAINING = TrainingOptions(
     steps=3, batch=2, learning_rate=1e-3, augmentation=AugmentationOptions((32, 64)), seed=1, checkpoint_every=2
 )
@@ -135,7 +135,7 @@ def test_a_resumed_job_gives_the_same_bytes(jobs, tmp_path, kill_after, job, kil
 
 OTHER_OPTIONS = {
     "alpha": 0.002,
-    "step_rule": "clip",
+    "step_rule": "spectral",
     "momentum": 0.5,
     "batch": 1,
     "steps": 5,
@@ -148,7 +148,7 @@ OTHER_OPTIONS = {
     "continued_steps": 64,
 }
 # The last SUP is kept here, and is the same whatever was stored on the way.
-DECIDES_NOTHING = {"checkpoint_every"}
+DECIDES_NOTHING = {"checkpoint_every", "continued_steps"}  # a higher limit extends an attack
 CHANGED_OPTIONS = []
 for name, value in OTHER_OPTIONS.items():
     if name not in DECIDES_NOTHING:

@@ -58,10 +58,10 @@ def options(plan):
 @pytest.mark.parametrize(
     ("own", "key", "expected"),
     [
-        ({"step_rule": "sign", "alpha_of_epsilon": 0.05}, "alpha", lambda epsilon: 0.05 * epsilon),
-        ({"step_rule": "sign", "alpha": 0.001}, "alpha", lambda epsilon: 0.001),
+        ({"step_rule": "clip", "alpha_of_epsilon": 0.05}, "alpha", lambda epsilon: 0.05 * epsilon),
+        ({"step_rule": "clip", "alpha": 0.001}, "alpha", lambda epsilon: 0.001),
         (
-            {"step_rule": "sign", "epsilon_alpha": dict.fromkeys([0.02, 0.01, 0.005, 0.002], 0.003)},
+            {"step_rule": "clip", "epsilon_alpha": dict.fromkeys([0.02, 0.01, 0.005, 0.002], 0.003)},
             "alpha",
             lambda epsilon: 0.003,
         ),
@@ -87,7 +87,7 @@ def test_a_step_size_that_the_shipped_optimizer_would_ignore_is_an_error(configu
 
 def test_a_source_s_own_settings_count_and_the_others_stay(plan):
     changed = plan(
-        ["config.yaml"], {"sources": {"psmnet": {"step_rule": "sign", "alpha": 0.001}, "aanet": {"steps": 7}}}
+        ["config.yaml"], {"sources": {"psmnet": {"step_rule": "clip", "alpha": 0.001}, "aanet": {"steps": 7}}}
     )
     before = plan(["config.yaml"])
     for epsilon in (0.02, 0.01):
@@ -141,7 +141,7 @@ def test_a_number_in_json_is_not_taken_for_one_of_the_command_line(tmp_path):
         ({"momentum": 0}, True),
         ({"sources": {"psmnet": {"momentum": 0}}}, True),
         ({"momentum": 0, "step_rule": "spectral"}, False),  # on purpose
-        ({"momentum": 0, "step_rule": "sign"}, False),
+        ({"momentum": 0, "step_rule": "clip"}, False),
         ({"momentum": 0.5}, False),
     ],
 )

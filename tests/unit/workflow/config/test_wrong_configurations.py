@@ -39,7 +39,7 @@ WRONG_VALUES = [
     ("weights_registry", "a\0b", r": 'a\x00b' does not match …; correct this key"),
     # ---- unknown values ----
     ("mode", "published", ": 'published' is not one of ['as_published', 'corrected']; correct this key"),
-    ("sups.step_rule", "adam", ": 'adam' is not one of the step rules; known: spectral, clip, sign, clip"),
+    ("sups.step_rule", "adam", ": 'adam' is not one of the step rules; known: spectral, clip, multistart"),
     ("networks.wide.architecture", "a:b:c", ": 'a:b:c' …; correct this key"),
     ("studies", {"depth": {}}, ".depth: unknown study; known: transfer, ranking, corruptions, …"),
     ("studies", {"depth": {"study": "nowhere:Depth"}}, ".depth.study: nowhere:Depth cannot be imported (…"),

@@ -61,7 +61,7 @@ def test_weights_given_by_path_take_as_long_as_the_same_weights_given_by_name(tm
         jobs = [("train_sup", sup) for sup in plan.all_sups if sup["source"] == "psmnet"]
         return Duration(PlannedStudies(plan), lambda **_: tmp_path).sentence(jobs, 1)
 
-    assert "on the CPU. In addition, each SUP whose error stays below 50 % takes up to 18500 more" in said("kitti15")
+    assert "In addition, each SUP takes 64 more steps or, if its error stays below 50 %, up to 18500" in said("kitti15")
     assert said(str(tmp_path / "psmnet.tar")) == said("kitti15")
 
 

@@ -107,7 +107,8 @@ def test_alpha_is_a_source_s_own_its_network_s_that_of_the_epsilon_or_the_common
         ({}, "multistart", 0.95, None),
         ({"alpha": 0.001}, "clip", 0, 0.001),
         ({"step_rule": "clip"}, "clip", 0, 0.0001),
-        ({"step_rule": "sign", "momentum": 0.5}, "sign", 0.5, 0.004),
+        ({"step_rule": "sign", "momentum": 0.5}, "sign", 0.5, 0.004),  # removed, but its finished SUPs stay current
+        ({"step_rule": "two_stage"}, "two_stage", 0.95, None),
         ({"step_rule": "spectral", "alpha_of_epsilon": 0.2}, "spectral", 0.95, None),  # for sources with another rule
     ],
 )
@@ -125,11 +126,11 @@ def test_the_step_rule_is_multistart_unless_there_is_an_alpha_and_steps_have_a_d
         ({}, [None, None], [True, True]),
         ({"steps": 144}, [144, 144], [False, False]),
         ({"further_steps": 6}, [None, 6], [True, False]),
-        ({"sources": {"psmnet": {"target": {"shift": 5}}}}, [144, 144], [False, False]),
+        ({"sources": {"psmnet": {"target": {"shift": 5}}}}, [None, None], [True, True]),
         ({"step_rule": "spectral"}, [None, None], [False, False]),
     ],
 )
-def test_multistart_converges_unless_it_has_steps_or_a_target(keys, steps, converges):
+def test_multistart_converges_unless_it_has_steps(keys, steps, converges):
     config = changed("sups.step_rule", "multistart")
     config["sups"] |= keys
     source = checked_plan(config).source("psmnet")

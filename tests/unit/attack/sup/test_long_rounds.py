@@ -1,4 +1,4 @@
-"""The continuation of an attack: its schedule, when it ends, and that it resumes to the same bytes."""
+"""The long rounds of ``multistart``: their schedule, when they end, and that they resume to the same bytes."""
 
 import pytest
 import torch
@@ -6,10 +6,11 @@ from safetensors import safe_open
 
 from supcore import StereoPerturbation, make_sup
 from supcore.attack.options import Goal, SupOptions
-from supcore.attack.sup import convergence
-from supcore.attack.sup.convergence import Continuation
+from supcore.attack.sup import multistart, schedule
+from supcore.attack.sup.multistart import Multistart
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.reference_pairs import ReferencePairs, usable_pairs
+from supcore.attack.sup.starts import one_period
 from supcore.data.dataset import StereoPair
 from supcore.data.given_pairs import given_pairs
 from supcore.networks import StereoNetwork
@@ -48,71 +49,85 @@ def gray_pairs(count, size=SIZE):
     return [StereoPair(views, views, torch.zeros(1, *size), torch.zeros(1, *size, dtype=torch.uint8))] * count
 
 
-def continuation(network, state, **options):
-    given = StereoPerturbation((8, 4), SIZE, EPSILON)
-    return Continuation([network], given, gray_pairs(2), gray_pairs(1), state, seed=0, **options)
+def long_rounds(network, state, given=None, scope="long rounds", **options):
+    sup = StereoPerturbation((8, 4), SIZE, EPSILON)
+    given = {"given": torch.zeros(2, 3, 8, 4)} if given is None else given
+    arguments = (gray_pairs(2), gray_pairs(1), SupOptions(**options), state)
+    return Multistart([network], sup, *arguments, candidates=lambda: given, scope=scope).run()
 
 
 @pytest.fixture(autouse=True)
-def short_rounds(monkeypatch):
-    for name, value in {"FIRST_ROUND": 16, "PATIENCE": 96, "CHECKPOINT_EVERY": 8}.items():
-        monkeypatch.setattr(convergence, name, value)
+def quick_rounds(monkeypatch):
+    monkeypatch.setattr(schedule, "FIRST_ROUND", 16)
+    monkeypatch.setattr(schedule, "PATIENCE", 96)
+    monkeypatch.setattr(multistart, "FIRST_ROUND", 16)
 
 
-@pytest.mark.parametrize(("start", "gains", "sign"), [("nearer", (4.0, 1.0), 1), ("farther", (1.0, 4.0), -1)])
-def test_it_finds_the_direction_in_which_a_network_can_be_misled(start, gains, sign):
-    result = continuation(Linear(2, *gains), {}).run()
-    assert (result.start, result.error, result.convergence) == (start, 25.0, "converged")
+@pytest.mark.parametrize(("gains", "sign"), [((4.0, 1.0), 1), ((1.0, 4.0), -1)])
+def test_it_finds_the_direction_in_which_a_network_can_be_misled(gains, sign):
+    result = long_rounds(Linear(2, *gains), {})
+    assert (result.score, result.convergence) == (25.0, "converged")
     assert result.tiles[0, :, :2].eq(sign * torch.tensor(EPSILON)).all()
-    assert result.steps == 3 * 16 + 3 * 32 + 2 * 64
+    assert result.effort == {"steps": 5 * 16 + 5 * 32 + 2 * 64, "starts": 6, "batch": 1}
 
 
-def test_it_ends_as_soon_as_the_error_exceeds_50_percent():
-    result = continuation(Linear(rows=6), {}).run()
-    assert (result.error, result.steps, result.convergence) == (75.0, 16, "decided")
+def test_it_ends_after_the_round_in_which_the_error_exceeds_50_percent():
+    result = long_rounds(Linear(rows=6), {})
+    assert (result.score, result.effort["steps"], result.convergence) == (75.0, 5 * 16, "decided")
 
 
-def test_an_attack_that_reaches_its_limit_is_still_growing():
-    result = continuation(Linear(), {}, most_steps=100).run()
-    assert (result.steps, result.convergence) == (3 * 16 + 32, "growing")
+def test_the_strongest_candidate_of_a_decided_error_takes_one_round():
+    state = {}
+    given = {"weak": torch.zeros(2, 3, 8, 4), "strong": torch.full((2, 3, 4, 2), EPSILON)}
+    result = long_rounds(Linear(rows=6), state, given, "candidate")
+    assert (result.root, result.effort["steps"], result.convergence) == ("strong", 16, "decided")
+    assert state["starts"][-1]["origin"] == "start 2 continued"
+
+
+def test_a_higher_limit_extends_an_attack_that_was_still_growing():
+    state, complete = {}, {}
+    result = long_rounds(Linear(), state, continued_steps=120)
+    assert (result.effort["steps"], result.convergence) == (5 * 16 + 32, "growing")
+    extended, expected = long_rounds(Linear(), state), long_rounds(Linear(), complete)
+    assert (extended.header(), state["history"]) == (expected.header(), complete["history"])
+    assert extended.tiles.equal(expected.tiles)
 
 
 def test_given_tiles_are_kept_if_nothing_is_stronger():
-    result = continuation(Linear(2, 1.0, 1.0), {}).run()
-    assert (result.start, result.error) == (None, 0.0)
+    result = long_rounds(Linear(2, 1.0, 1.0), {})
+    assert (result.step, result.score) == (0, 0.0)
     assert not result.tiles.any()
 
 
 def test_it_resumes_within_a_round_to_the_same_bytes(toy_network, make_pairs, tmp_path):
     pairs = make_pairs(2, seed=1)
-    given = StereoPerturbation((16, 16), (32, 64), 0.005)
+    sup = StereoPerturbation((16, 16), (32, 64), 0.005)
+    options = SupOptions(seed=3, continued_steps=32, batch=2, checkpoint_every=8)
 
-    def run(state, report=lambda step: None):
-        return Continuation([toy_network], given, pairs, pairs, state, seed=3, most_steps=48, batch=2).run(report)
+    def ascent(state):
+        given = {"zero": torch.zeros(2, 3, 16, 16)}
+        return Multistart([toy_network], sup, pairs, pairs, options, state, candidates=given.copy, scope="candidate")
 
     complete = {}
 
-    def save(step):
-        if step.number == 24:
-            assert step.is_checkpoint
+    def save():
+        if complete["round"]:
             save_checkpoint(tmp_path / "state.pt", complete)
 
-    run(complete, save)
+    ascent(complete).run(save)
     resumed = read_state(tmp_path / "state.pt")
     steps = []
-    run(resumed, lambda step: steps.append(step.number))
-    assert steps == list(range(25, 49))
-    assert resumed["errors"] == complete["errors"]
-    assert all(resumed["tiles"][start].equal(tiles) for start, tiles in complete["tiles"].items())
+    ascent(resumed).run(progress=lambda step, _: steps.append(step))
+    assert steps == list(range(25, 33))
+    assert resumed["history"] == complete["history"]
+    for start, expected in zip(resumed["starts"], complete["starts"], strict=True):
+        assert start["tiles"].equal(expected["tiles"])
 
 
-def test_wide_stripes_are_continued_on_one_period():
+def test_only_tiles_that_repeat_are_cropped_to_one_period():
     stripes = EPSILON * torch.where(torch.arange(200) % 37 < 18, 1.0, -1.0).expand(2, 3, 8, 200)
-    given = StereoPerturbation.from_tiles(*stripes, (8, 200), EPSILON)
-    pairs = gray_pairs(1, (8, 200))
-    state = {}
-    Continuation([Linear()], given, pairs, pairs, state, seed=0, tile_size=(8, 64), most_steps=0).run()
-    assert state["tiles"]["continued"].shape[3] == 37
+    assert one_period(stripes).shape[3] == 37
+    assert one_period(torch.randn(2, 3, 8, 200, generator=torch.Generator().manual_seed(0))).shape[3] == 200
 
 
 def test_crops_are_wide_enough_for_large_disparities():
@@ -149,14 +164,14 @@ def test_make_sup_reads_all_pairs_only_if_it_continues(rows, outcome, reads, tmp
     assert len(pairs.read) == reads
 
 
-@pytest.mark.parametrize("options", [{"steps": 14}, {"target": Goal(shift=5)}])
-def test_explicit_steps_and_targets_are_not_continued(options, tmp_path):
+@pytest.mark.parametrize(("options", "is_continued"), [({"steps": 14}, False), ({"target": Goal(shift=5)}, True)])
+def test_only_explicit_steps_are_not_continued(options, is_continued, tmp_path):
     sup = make_sup(Linear(), gray_pairs(1), size=(8, 4), progress=False, **options)
-    assert "convergence" not in header_of(sup, tmp_path)
+    assert ("convergence" in header_of(sup, tmp_path)) == is_continued
 
 
 def test_the_limit_of_the_options_ends_the_continuation(tmp_path, caplog):
-    options = SupOptions(step_rule="multistart", batch=1, continued_steps=40)
+    options = SupOptions(continued_steps=40)
     pairs = given_pairs(gray_pairs(1))
     sup = StereoPerturbation((8, 4), SIZE, EPSILON)
     result = optimize_sup(Linear(), sup, pairs, pairs, options, checkpoint=tmp_path / "work.pt")
@@ -174,6 +189,6 @@ def test_make_sup_resumes_in_its_continuation(tmp_path):
         make_sup(network, gray_pairs(1), size=(8, 4), progress=False, checkpoint=tmp_path / "work.pt")
     network.passes, network.last_pass = 0, None
     resumed = make_sup(network, gray_pairs(1), size=(8, 4), progress=False, checkpoint=tmp_path / "work.pt")
-    assert network.passes < 40
+    assert network.passes < complete / 3
     assert resumed.left.equal(expected.left)
     assert header_of(resumed, tmp_path) == header_of(expected, tmp_path)

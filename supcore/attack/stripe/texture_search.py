@@ -11,6 +11,7 @@ from typing import NamedTuple
 import numpy as np
 
 from supcore.attack.screening import Screening, SearchContext, scale_by_effort
+from supcore.attack.stripe.screening_search import in_tile
 from supcore.perturbation.compact import Wave, sum_of_waves
 
 # The numbers of candidates at an effort of 1.
@@ -30,13 +31,17 @@ class _Texture(NamedTuple):
     parts: tuple[Wave, ...]
     disparity: float
 
-    @property
-    def waves(self) -> list[Wave]:
-        return [wave._replace(shift=self.disparity * wave.across % 1) for wave in self.parts]
+    def waves(self, tile: tuple[int, int] | None) -> list[Wave]:
+        parts = [in_tile(wave, tile) for wave in self.parts]
+        return [wave._replace(shift=self.disparity * wave.across % 1) for wave in parts]
 
 
 def race_textures(
-    scenes: SearchContext, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
+    scenes: SearchContext,
+    stripes: Sequence[Wave],
+    effort: float,
+    generator: np.random.Generator,
+    tile: tuple[int, int] | None = None,
 ) -> list[list[Wave]]:
     """Search for the strongest sums of waves, and return the waves of each sum, the best sum first.
 
@@ -45,10 +50,11 @@ def race_textures(
         stripes: the stripe patterns to use as initializations, the strongest first.
         effort: scales the number of predictions, which is about the same as in the stripe search.
         generator: the random number generator for the waves and for composing training pairs.
+        tile: (h, w) in pixels after which the waves must repeat.
     """
     course = scenes.collages(generator)
     screening: Screening[_Texture] = Screening(
-        scenes, course, lambda each: sum_of_waves(each.waves, scenes.size, scenes.epsilon)
+        scenes, course, lambda each: sum_of_waves(each.waves(tile), tile or scenes.size, scenes.epsilon)
     )
     root = math.sqrt(effort)
 
@@ -59,7 +65,7 @@ def race_textures(
         neighbors = [_changed(leader, reach, generator) for leader in scale_by_effort(NEIGHBORS, root) * leaders]
         promising = screening.ranked(neighbors, 1)[: scale_by_effort(4, root)]
         field = screening.ranked([*leaders, *promising], scale_by_effort(4, root))
-    return [texture.waves for texture in field]
+    return [texture.waves(tile) for texture in field]
 
 
 def _around(wave: Wave, generator: np.random.Generator) -> _Texture:

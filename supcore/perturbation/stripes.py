@@ -1,7 +1,6 @@
 """Stripes as a universal perturbation: dark and bright bands that are shifted horizontally in the right view.
 
-To a stereo method, the stripes look like a texture at a constant, false disparity. No gradient is needed:
-:mod:`supcore.attack.stripe.stripe_search` finds the strongest pattern using only predictions.
+To a stereo method, the stripes look like a texture at a constant, false disparity.
 """
 
 import math
