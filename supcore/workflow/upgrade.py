@@ -179,6 +179,14 @@ def current_record(result: Result, record: Record) -> Record:
     return record
 
 
+def sources_of_job(result: Result, file: Path | None) -> list[str]:
+    """Return the paths that a result's job read its source files from. Records up to 0.14.0 do not list them."""
+    try:
+        return result.kind.source_paths(read_provenance(file or result.record_file)["settings"]["params"])
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
+        return []
+
+
 def accept_finished_sup(result: Result, record: Record, file: Path) -> None:
     """Update in place the record of a ``multistart`` SUP that is finished, although the planned job has another limit.
 
@@ -220,7 +228,7 @@ def _of_download(result: Result, contents: HashCache) -> Record | None:
 def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: HashCache, copy: Path | None) -> Record:
     params = provenance["settings"]["params"]
     present = result.present(contents)
-    record = replace(present, settings=_settings(provenance["settings"], present.settings), format=_FORMAT)
+    record = replace(present, settings=_settings(provenance["settings"], present.settings), sources=[], format=_FORMAT)
     record.inputs = _inputs(result, provenance, present.inputs, contents)
     for name, files in _by_name(provenance["artifacts"]).items():
         if name != "manifest":  # which was written again when its pairs moved

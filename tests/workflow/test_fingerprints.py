@@ -14,6 +14,7 @@ from safetensors.torch import load, save_file
 from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.utils.cache.hashing import HashCache
+from supcore.utils.files import read_json, write_json
 from tests.unit.networks.loading.test_finetuning_deltas import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly
@@ -120,6 +121,36 @@ def test_moved_files_need_no_job(project):
         project.move(place)
     assert "Nothing to be done" in project.make(TABLE)
     assert b"pairs_/left" in project.read("results/manifests/mine/train.csv")
+    for place in ("pairs", "weights"):
+        shutil.rmtree(project.path(place))
+    assert "Nothing to be done" in project.make(TABLE), "the hashes are recorded for the new paths"
+
+
+@pytest.mark.parametrize(
+    ("place", "key", "history"),
+    [
+        ("weights", "networks.own.weights.mine.bundled", "complete"),
+        ("weights", "networks.own.weights.mine.bundled", "without copies"),
+        ("pairs", "datasets.mine.root", "of 0.14.0"),
+    ],
+)
+def test_a_mistyped_path_does_not_get_the_hash_of_the_previous_one(project, place, key, history):
+    if history == "without copies":
+        project.delete("weights")
+    if history == "of 0.14.0":
+        for file in project.path("results").rglob("*.json"):
+            content = read_json(file)
+            fingerprint = content.get("fingerprint", {})
+            fingerprint.pop("sources", None)
+            for hashes in fingerprint.get("origins", {}).values():
+                hashes.pop("<sources>", None)
+            write_json(file, content)
+    table = project.read(TABLE)
+    project.places[place] = "mistyped"
+    refused = project.run(TABLE)
+    assert refused.returncode != 0
+    assert f"{key}: mistyped" in refused.stdout
+    assert project.read(TABLE) == table
 
 
 @pytest.mark.promise

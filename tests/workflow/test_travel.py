@@ -185,6 +185,12 @@ def test_a_stored_experiment_is_a_second_place_for_results(tmp_path, monkeypatch
     assert (jobs(said), "This run evaluates no network" in said) == (["all", "draw_transfer", "study_table"], True)
     assert table.read_bytes() == whole
 
+    # The stored run does not stand for a file that the experiment does not name.
+    mistyped = {"networks": {"own": {"weights": {"mine": {"bundled": "mistyped.safetensors"}}}}}
+    (clone / "mistyped.yaml").write_text(yaml.safe_dump(mistyped | {"pathvars": {"results": "other"}}))
+    with pytest.raises(AssertionError, match=r"bundled: mistyped\.safetensors"):
+        run(clone, "--configfile", "mistyped.yaml")
+
     # The pairs and the weights arrive. A larger grid measures its new cells.
     Project(clone)
     (clone / "more.yaml").write_text(yaml.safe_dump({"networks": {"theirs": first.config()["networks"]["own"]}}))

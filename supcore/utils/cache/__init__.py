@@ -8,7 +8,7 @@ Terms:
 - Its *fingerprint* consists of the job's settings and the content hashes of its inputs.
 - Its *provenance record* is a JSON file next to the outputs. It contains the fingerprint and the output hashes.
 - A result is *stale* if its recorded fingerprint differs from the current one, or if an output was modified. Otherwise
-  it is *current*. Deleting an input does not make a result stale: the recorded hash is used instead.
+  it is *current*. Deleting an input does not make a result stale: the hash recorded for its path is used instead.
 - A *stored run* is a read-only copy of a finished run, from which current results can be copied.
 - A *listing* is a result that lists a user's files and represents their contents, such as a dataset manifest.
 

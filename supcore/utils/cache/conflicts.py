@@ -37,6 +37,8 @@ class OwnRecords:
         result = node.result
         if not node.lacks_source and not stored.opened:
             return None
+        if node.lacks_source and result.other_sources(stored):
+            return result.other_sources(stored)[0]
         source = result.hashed_setting
         for name, digest in self._users_files():
             if name == SETTING:

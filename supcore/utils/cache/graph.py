@@ -23,6 +23,7 @@ from supcore.utils.cache.stale_reasons import Change
 
 # The key in `Record.origins` for a hash of user files that comes from a setting instead of from an input path.
 SETTING = "<setting>"
+SOURCES = "<sources>"  # the key for a hash of the paths of these files
 
 
 class Job(Protocol):
@@ -171,6 +172,8 @@ class JobNode:
         for record in filter(None, (self.recorded, self.present)):
             hashes = hashes_by_path(self.result.inputs, record.inputs) | record.opened
             hashes[SETTING] = record.settings.get(self.result.hashed_setting)
+            if hashes[SETTING] and record.sources:
+                hashes[SOURCES] = digest_of(record.sources)
             files |= {name: digest for name, digest in hashes.items() if digest and name not in self.makers}
         return files
 
@@ -180,6 +183,8 @@ class JobNode:
             for name, digest in record.origins.get(node.recipe, {}).items():
                 if name == SETTING:
                     now = node._users_files().get(name)
+                elif name == SOURCES:
+                    now = digest_of(node.result.sources) if node.lacks_source else None
                 else:
                     now = hash_cache.of(node.result.kind.opened_path(node.result, name))
                 if now not in (None, digest):

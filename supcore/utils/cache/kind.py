@@ -71,6 +71,10 @@ class Kind:
         """Return the ``settings`` and ``selection`` entries of the current fingerprint, as JSON-serializable values."""
         return result.params | {"wildcards": result.wildcards}, {}
 
+    def source_paths(self, params: Mapping[str, Any]) -> list[str]:
+        """Return the paths of the files that the setting ``source`` is the hash of, given all params of a job."""
+        return []
+
     def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
         """Return the hashes of the outputs, reading the outputs or their copies from the paths in ``places``."""
         hashes = {}

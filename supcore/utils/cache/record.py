@@ -26,6 +26,8 @@ class Record:
         outputs: the hashes of the output files.
         opened: the hashes of the files that a user's code has read, keyed by path.
         selection: the options that selected the files of a listing. Compared only while these files are missing.
+        sources: the paths of the user's source files. While these are missing, their recorded hash applies only to the
+            same paths. Empty if the result has no source files, or if their paths are unknown.
         origins: how the inputs were produced, in case their own records are lost. Maps the hash of each upstream job's
             settings to the hashes of the user files that the job read.
         touched: whether the record was written by ``--touch`` instead of by a job that computed the result.
@@ -38,6 +40,7 @@ class Record:
     outputs: Hashes = field(default_factory=dict)
     opened: dict[str, str] = field(default_factory=dict)
     selection: dict[str, Any] = field(default_factory=dict)
+    sources: list[str] = field(default_factory=list)
     origins: dict[str, dict[str, str]] = field(default_factory=dict)
     touched: bool = False
     doubt: str = ""

@@ -12,7 +12,7 @@ Two marker files qualify an archived copy:
 """
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -51,11 +51,14 @@ class Copy:
         folder: the location of the copy, as shown in messages.
         places: maps the original paths (provenance record first, then the outputs) to their paths in this copy.
         is_foreign: whether the copy comes from a stored run and is therefore read-only.
+        covers_sources: whether the stored run stands for the current paths of the source files, whichever paths they
+            had on the machine that computed it.
     """
 
     folder: Path
     places: Mapping[str, str]
     is_foreign: bool = False
+    covers_sources: bool = False
 
     @property
     def record_file(self) -> Path:
@@ -85,6 +88,8 @@ class Copy:
             settings = {name: value for name, value in recorded.settings.items() if name not in _MACHINE}
             machine = {name: present.settings[name] for name in _MACHINE if name in present.settings}
             recorded = replace(recorded, settings=settings | machine)
+        if self.covers_sources:
+            recorded = replace(recorded, sources=present.sources)
         return recorded, replace(present, outputs=result.output_hashes(hash_cache, self.places))
 
     def whole_record(self, result: Result, present: Record, hash_cache: HashCache) -> Record | None:
@@ -138,8 +143,12 @@ def in_folder(result: Result, folder: Path, *, is_foreign: bool = False) -> Copy
     return Copy(folder, {path: str(folder / name) for path, name in zip(paths, names, strict=True)}, is_foreign)
 
 
-def in_stored_runs(result: Result, stored: StoredRuns) -> list[Copy]:
-    """Return the result's copies from all stored runs that contain its provenance record, in order of precedence."""
+def in_stored_runs(result: Result, stored: StoredRuns, covered: Collection[str] = ()) -> list[Copy]:
+    """Return the result's copies from all stored runs that contain its provenance record, in order of precedence.
+
+    ``covered`` contains the paths of source files that the stored runs stand for.
+    """
+    covers_sources = all(path in covered for path in result.sources)
     paths = list(in_place(result).places)
     copies: list[Copy] = []
     for own, folders in stored.items():
@@ -147,7 +156,7 @@ def in_stored_runs(result: Result, stored: StoredRuns) -> list[Copy]:
             continue
         for folder in folders:
             places = {path: str(folder / Path(path).relative_to(own)) for path in paths}
-            copy = Copy(folder, places, is_foreign=True)
+            copy = Copy(folder, places, is_foreign=True, covers_sources=covers_sources)
             if copy.record_file.is_file() and copy not in copies:
                 copies.append(copy)
     return copies
@@ -234,7 +243,8 @@ class ResultArchive:
                     has_displaced = True
         copy.take(result, log)
         written = result.recorded(hash_cache)
-        if written is not None and written.settings != record.settings:  # the copy was computed on another machine
+        # These entries differ if the copy was computed on another machine.
+        if written is not None and (written.settings, written.sources) != (record.settings, record.sources):
             result.write(record)
         return has_displaced
 

@@ -54,6 +54,7 @@ class Result:
         places: the params that are excluded from the fingerprint.
         inputs: the inputs that are included in the fingerprint.
         followed: the paths of the input that ``Kind.follows`` specifies.
+        sources: the paths of the user's source files, which are not inputs of the rule.
         record_file: the output ``provenance`` or, if the rule has none, a hidden file next to the first output.
     """
 
@@ -73,6 +74,7 @@ class Result:
         self.places = {name: value for name, value in params.items() if name in PLACES}
         self.inputs = {name: paths for name, paths in inputs.items() if paths and name not in kind.uncounted}
         self.followed = inputs.get(kind.follows, [])
+        self.sources = kind.source_paths(self.params | self.places)
         self.outputs = {name: paths for name, paths in outputs.items() if paths and name != "provenance"}
         self.has_provenance = "provenance" in outputs
         self.name = next(paths[0] for paths in outputs.values() if paths)
@@ -113,7 +115,7 @@ class Result:
         """Return the current fingerprint of the job: its settings and input hashes, without output hashes."""
         settings, selection = self.kind.describe(self, hash_cache)
         hashes = {name: list(map(hash_cache.of, paths)) for name, paths in self.inputs.items()}
-        return Record(settings, hashes, selection=selection)
+        return Record(settings, hashes, selection=selection, sources=self.sources)
 
     def output_hashes(self, hash_cache: HashCache, copies: Mapping[str, str] | None = None) -> Hashes:
         """Return the hashes of the outputs, or of their ``copies`` if given."""
@@ -146,13 +148,14 @@ class Result:
     ) -> list[Change]:
         """List the files that differ from the provenance record, and the differing settings if ``settings`` is True.
 
-        A missing file is not reported as a change.
+        A missing file is not reported as a change, provided that the record was written for the same path.
         """
         if not settings:
-            recorded = replace(recorded, settings=present.settings, opened={})
+            recorded = replace(recorded, settings=present.settings, opened={}, sources=[])
         if present.settings.get(self.hashed_setting, "") is None:
             changes = changed_settings(recorded.settings | {self.hashed_setting: None}, present.settings)
             changes += changed_settings(recorded.selection, present.selection)
+            changes += self.other_sources(recorded)
         else:
             changes = changed_settings(recorded.settings, present.settings)
         changes = [self.kind.reworded(self, change) for change in changes]
@@ -177,6 +180,12 @@ class Result:
             altered = self.other_outputs(recorded, present, may_have_moved=bool(changes))
             changes += [Change(f"{path} was altered", is_damage=True) for path in altered]
         return list({change.words: change for change in changes}.values())
+
+    def other_sources(self, recorded: Record) -> list[Change]:
+        """Return a change if a record has the hash of other paths than those of the missing source files."""
+        if recorded.sources in ([], self.sources):
+            return []
+        return [Change(f"path {' and '.join(recorded.sources)} → {' and '.join(self.sources)}, which is missing")]
 
     def other_outputs(self, first: Record, second: Record, *, may_have_moved: bool = False) -> list[str]:
         """Return the outputs whose contents in the ``second`` record differ from those in the ``first``.

@@ -5,7 +5,7 @@ archives a result before its job starts, and restores the result if the job fail
 the copies that are no longer needed.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from pathlib import Path
 from uuid import uuid4
@@ -28,17 +28,27 @@ class Run:
         warn: the function that prints a warning.
         settings_count: False if the user has asked to compare only files.
         stored: maps each result folder of this run to the corresponding read-only folders of stored runs.
+        covered: the paths of the user's source files that the stored runs stand for, in addition to recorded paths.
 
     Attributes:
         nodes: the nodes, keyed by the path of each output.
         unfinished: the nodes whose jobs have yet to run.
     """
 
-    def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool, stored: StoredRuns) -> None:
+    def __init__(
+        self,
+        mode: Mode,
+        warn: Callable[[str], None],
+        *,
+        settings_count: bool,
+        stored: StoredRuns,
+        covered: Collection[str] = (),
+    ) -> None:
         self.checker = StalenessChecker(mode, warn, settings_count=settings_count)
         self.nodes: dict[str, JobNode] = {}
         self.unfinished: set[JobNode] = set()
         self._stored = stored
+        self._covered = covered
         self._name = uuid4().hex
         self._copies: dict[JobNode, Copy | None] = {}  # the result that was archived when each job started
         self._benchmarks: dict[JobNode, tuple[bytes, bytes]] = {}  # provenance and benchmark file contents at job start
@@ -48,7 +58,7 @@ class Run:
     def add(self, job: Job, result: Result) -> JobNode:
         """Add a job to the dependency graph. The jobs that produce its inputs must be added first."""
         result.declare(self.checker.hash_cache)
-        node = JobNode(job, result, self.nodes, in_stored_runs(result, self._stored))
+        node = JobNode(job, result, self.nodes, in_stored_runs(result, self._stored, self._covered))
         self.nodes |= dict.fromkeys(job.outputs, node)
         return node
 

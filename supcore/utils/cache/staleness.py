@@ -2,7 +2,7 @@
 
 :class:`StalenessChecker` compares a result's provenance record with the fingerprint that its job would have now.
 Results are checked in dependency order. Deleting a file does not invalidate the results derived from it: its recorded
-hash is used instead.
+hash is used instead, but only for the path that it was recorded for.
 
 If a result is stale or missing, the archive and the stored runs are searched for a current copy. A real run restores
 that copy and updates incomplete records. A dry run changes no files, but plans as if the copy had been restored.
@@ -228,6 +228,8 @@ class StalenessChecker:
             return
         record = node.recorded.with_hashes(node.present)
         record.selection = node.present.selection
+        if not node.lacks_source:  # the files may have moved
+            record.sources = node.present.sources
         if node.is_certain and self.settings_count:
             record.origins = node.origins()
         # Hashes from record formats without fingerprints can be converted only if the hashed files still exist.

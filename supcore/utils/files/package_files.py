@@ -49,6 +49,15 @@ def expanded(path: str) -> str:
     return os.path.expanduser(os.path.expandvars(path))  # noqa: PTH111, Path.expanduser fails for unknown users
 
 
+def normalized_path(path: str) -> str:
+    """Return one spelling for all spellings of a path: expanded, and relative if it is below the working directory.
+
+    Links are not followed, so the result does not depend on whether the path exists.
+    """
+    place = Path(os.path.normpath(expanded(path)))
+    return str(place.relative_to(Path.cwd()) if place.is_relative_to(Path.cwd()) else place)
+
+
 def portable_path[AnyPath: (str, Path)](path: AnyPath) -> AnyPath:
     """Return the path to store in results: relative to the repository if the file is distributed with the library."""
     if not Path(path).is_relative_to(SHIPPED):

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.utils.files.package_files import resolve_path
+from supcore.utils.files.package_files import normalized_path, resolve_path
 from supcore.utils.files.yaml_files import read_yaml
 
 _INDEX = "config/experiments.yaml"
@@ -67,3 +67,20 @@ class Experiment:
         update_config(merged, config)
         config.update(merged)
         return files
+
+    def _paths(self) -> set[str]:
+        """Return every text in the experiment's own datasets and networks, spelled as a path in a metadata file.
+
+        Its stored run stands for the files at these paths, even if it was computed from copies at other paths.
+        """
+        config: dict[str, Any] = {}
+        self._put_below(config)
+        paths = set()
+        pending = [config.get("datasets"), config.get("networks")]
+        while pending:
+            value = pending.pop()
+            if isinstance(value, dict):
+                pending += value.values()
+            elif isinstance(value, str):
+                paths.add(normalized_path(value))
+        return paths

@@ -6,7 +6,7 @@ that a dry run prints, and has results archived and restored when their jobs sta
 """
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +33,7 @@ class Planner:
         prepare: a callback that runs once, before the first result is checked.
         stored: maps each output folder of this run to the corresponding folder of a stored run, or to several such
             folders in order of precedence.
+        covered: the paths of datasets and weights that the stored runs stand for.
     """
 
     def __init__(
@@ -40,11 +41,13 @@ class Planner:
         call: Invocation,
         prepare: Callable[[], None],
         stored: Mapping[str, Path | Sequence[Path]] | None = None,
+        covered: Collection[str] = (),
     ) -> None:
         self._call = call
         self._prepare = [prepare]
         runs = {own: [folders] if isinstance(folders, Path) else folders for own, folders in (stored or {}).items()}
-        self._run = Run(call, LOGGER.warning, settings_count=not call.options.ignores_settings, stored=runs)
+        settings_count = not call.options.ignores_settings
+        self._run = Run(call, LOGGER.warning, settings_count=settings_count, stored=runs, covered=covered)
         call.around_each_job(self._with_node(self._run.start), self._with_node(self._run.restore))
         call.after_each_job(self._with_node(self._finish))
 

@@ -39,9 +39,13 @@ class StereoKind(Kind):
     def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
         record = super().read(result, hash_cache, file)
         if record is None:
-            return upgrade.record_without_fingerprint(result, hash_cache, file)
-        forget_batch_on_gpu(record.settings)  # up to 0.14.0, records contain the configured value
-        return upgrade.current_record(result, record)
+            record = upgrade.record_without_fingerprint(result, hash_cache, file)
+        else:
+            forget_batch_on_gpu(record.settings)  # up to 0.14.0, records contain the configured value
+            record = upgrade.current_record(result, record)
+        if record is not None and self.source and not record.sources:
+            record.sources = upgrade.sources_of_job(result, file)
+        return record
 
     def further_copies(
         self, result: Result, present: Record, copies: list[Copy], hash_cache: HashCache, *, can_run: bool

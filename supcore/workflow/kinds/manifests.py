@@ -6,6 +6,7 @@ disk, and :class:`WrittenPairs` covers images that a job renders or exports.
 """
 
 import os
+from collections.abc import Mapping
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
@@ -17,7 +18,7 @@ from supcore.utils.cache.hashing import HashCache, names_in
 from supcore.utils.cache.record import Files, Hashes
 from supcore.utils.cache.result import UNLISTED, Result
 from supcore.utils.cache.stale_reasons import Change
-from supcore.utils.files.package_files import resolve_path
+from supcore.utils.files.package_files import normalized_path, resolve_path
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.workflow.kinds.base import StereoKind
 from supcore.workflow.kinds.pair_hashes import pairs_hash, samples_of, selection_of
@@ -40,6 +41,10 @@ class ListedPairs(StereoKind):
         else:
             settings["pairs"] = None if rows is None else pairs_hash(_samples_in(rows), result.name, hash_cache)
         return fingerprint_of(settings), selection
+
+    def source_paths(self, params: Mapping[str, Any]) -> list[str]:
+        entry = params["entry"]
+        return [normalized_path(entry[key]) for key in ("root", "exclude") if entry.get(key)]
 
     def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
         if not _has_data(result):  # the cached image hashes may belong to another copy of the dataset

@@ -5,8 +5,10 @@ When an optimized SUP or trained weights are replaced, the most recent previous 
 current rule, determines whether a result is worth archiving.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from supcore.networks.spec.weights import VERIFIED
 from supcore.utils.cache.archive import MOST_REPLACED
@@ -15,6 +17,7 @@ from supcore.utils.cache.record import Record
 from supcore.utils.cache.result import Result
 from supcore.utils.cache.stale_reasons import Change
 from supcore.utils.files import read_json
+from supcore.utils.files.package_files import normalized_path
 from supcore.workflow import upgrade
 from supcore.workflow.kinds.base import StereoKind
 from supcore.workflow.kinds.job_networks import networks_of
@@ -66,6 +69,9 @@ class Weights(_Work):
 
     def noun(self, result: Result) -> str:
         return "training run" if not self.repeats or self.took_work(result.record_file) else ""
+
+    def source_paths(self, params: Mapping[str, Any]) -> list[str]:
+        return [normalized_path(str(params["places"]["file"]))] if self.source else []
 
     def archive_location(self, first: Path) -> tuple[Path, Path]:
         folder = first.parents[2] / "replaced_weights"
