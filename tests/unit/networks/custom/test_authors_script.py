@@ -62,6 +62,38 @@ def test_a_file_may_lack_what_the_builder_has_loaded_but_not_what_is_random(tmp_
     assert identities[0] != identities[1]
 
 
+@pytest.mark.parametrize(
+    ("place", "reading"),
+    [
+        (".cache/torch/hub/checkpoints/prior.pth", "torch.hub.load_state_dict_from_url('file:///prior.pth')"),
+        (".cache/mine/prior", "torch.load(PATH)"),
+        (".config/mine/calibration.txt", "pathlib.Path(PATH).read_bytes()"),
+        (".cache/hub/model.safetensors", "safetensors.safe_open(os.path.expanduser('~/' + PLACE), 'pt')"),
+        ("site-packages/mine/prior.safetensors", "safetensors.safe_open(PATH, 'pt')"),
+    ],
+)
+def test_weights_that_the_code_reads_are_inputs_wherever_they_are(tmp_path, monkeypatch, place, reading):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    for variable in ("TORCH_HOME", "XDG_CACHE_HOME"):
+        monkeypatch.delenv(variable, raising=False)
+    file, fonts = tmp_path / place, tmp_path / ".cache/fonts.json"
+    for folder in (file.parent, fonts.parent):
+        folder.mkdir(parents=True, exist_ok=True)
+    (save_file if file.suffix == ".safetensors" else torch.save)({"weight": torch.eye(2)}, file)
+    fonts.write_text("{}")
+    name = variant(
+        tmp_path,
+        "def __init__(self):",
+        "    import os, pathlib, safetensors, pandas",
+        "    super().__init__()",
+        f"    PATH, PLACE = {str(file)!r}, {place!r}" if "PATH" in reading else f"    PLACE = {place!r}",
+        f"    {reading}",
+        f"    pandas.read_json('{fonts}')  # as a library reads its own cache",
+    )
+    build_network(name, **GIVEN)
+    assert list(opened_files(name)) == [file]
+
+
 def test_of_several_sets_of_weights_one_must_be_chosen(tmp_path):
     last = Matcher().state_dict()
     average = last | {"first.weight": 2 * last["first.weight"]}
