@@ -26,6 +26,10 @@ class SupError(Exception):
     """
 
 
+class UnreadableError(SupError):
+    """A file or folder cannot be read, usually for lack of permission. It must not be treated as missing."""
+
+
 class NotFiniteError(SupError):
     """The loss of an attack, or its gradient, is NaN or infinite."""
 

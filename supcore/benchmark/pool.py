@@ -12,6 +12,7 @@ from torch import Tensor
 
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.benchmark.attacks import EPSILON, FIXED
+from supcore.data.pairing import visible_files
 from supcore.errors import SupError
 from supcore.evaluation.pair_hashes import HEADER, recorded_hashes
 from supcore.perturbation import StereoPerturbation
@@ -157,7 +158,7 @@ def given_entries(paths: Sequence[str | Path]) -> list[PoolEntry]:
     for path in map(Path, paths):
         files = [path]
         if path.is_dir():
-            files = sorted([*path.glob("[!.]*.safetensors"), *path.glob("[!.]*.pth")])
+            files = sorted(visible_files(path, "*.safetensors", "*.pth"))
         if not files:
             raise SupError(
                 f"{path}: contains no .safetensors or .pth file for the pool; pass a SUP or a folder of SUPs"

@@ -9,7 +9,7 @@ from supcore.data.dataset import stored_pair
 from supcore.data.image_io import read_image, write_disparity, write_image
 from supcore.data.indexing import choose
 from supcore.data.manifest import StereoSample
-from supcore.data.pairing import Paths
+from supcore.data.pairing import Paths, visible_files
 from supcore.data.plausibility import check_pairs
 from supcore.data.recordings import recorded_pairs
 from supcore.data.synthetic.surfaces import photograph_file
@@ -99,7 +99,7 @@ def write_oak_d(source: Path, folder: str | Path, frames: str | Sequence[str] = 
         The manifest rows.
     """
     left, top, right, bottom = map(float, read_json(source / CALIBRATION)["left_image_rect_normalized"])
-    names = sorted(path.name.removesuffix("_left.png") for path in source.glob("*_left.png"))
+    names = sorted(path.name.removesuffix("_left.png") for path in visible_files(source, "*_left.png"))
     pairs: list[Paths] = [{"left": source / name} for name in names]
     manifest_rows = []
     for pair in choose(pairs, frames, source, numbered=False):

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from supcore.data.manifest import StereoSample
 from supcore.utils.files import read_json, sha256, write_json
+from supcore.utils.files.lookup import is_missing, reading
 
 # The hash cache, which maps each path to ([size, mtime, inode, ctime], content hash).
 Known = MutableMapping[str, tuple[list[int], str]]
@@ -62,11 +63,14 @@ def contents_digest(files: Iterable[str], known: Known | None = None) -> str:
     Args:
         files: the paths of the files.
         known: cached hashes from :func:`known_contents`, which avoid rereading the files. New hashes are added.
+
+    Raises:
+        SupError: a file exists, but cannot be read.
     """
     known = {} if known is None else known
     # Threads help, since hashing and reading release the GIL. ``imap`` needs less memory than futures, which take a
     # kilobyte for each file.
-    with ThreadPool(8) as pool:
+    with reading("the pairs"), ThreadPool(8) as pool:
         hashes = pool.imap(lambda file: _hash(file, known), files, chunksize=64)
         return hashlib.sha256("\n".join(hashes).encode()).hexdigest()
 
@@ -77,9 +81,12 @@ def _hash(file: str, known: Known) -> str:
         return ""
     try:
         status = Path(file).stat()
-    except OSError, ValueError:
-        # `stat` raises ValueError for invalid file names.
+    except ValueError:  # an invalid file name
         return MISSING
+    except OSError as error:
+        if is_missing(error):
+            return MISSING
+        raise
     if not stat.S_ISREG(status.st_mode):  # reading from a pipe could block forever
         return MISSING
     state = _state(status)

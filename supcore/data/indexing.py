@@ -11,9 +11,9 @@ from unicodedata import normalize
 from supcore.data.layouts import DatasetLayout, check_layout_options, find_layout
 from supcore.data.layouts.datasets import frame_number
 from supcore.data.layouts.own import ListedPair
-from supcore.data.pairing import Paths, below, by_number, is_readable_folder
-from supcore.errors import SupError, file_errors
-from supcore.utils.files.lookup import exists, is_dir, is_file
+from supcore.data.pairing import Paths, below, by_number
+from supcore.errors import SupError
+from supcore.utils.files.lookup import exists, is_dir, is_file, is_readable_folder, reading
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.files.tables import read_lines
 
@@ -85,12 +85,10 @@ def index_pairs(
     """
     root = resolve_path(Path(root))
     if not is_readable_folder(root):
-        raise SupError(
-            f"{root}: data root not found or not readable; set datasets.<name>.root to the folder of the dataset"
-        )
+        raise SupError(f"{root}: data root not found; set datasets.<name>.root to the folder of the dataset")
     check_layout_options(layout, options)
     dataset_layout = find_layout(layout)
-    with file_errors(f"{root}: cannot be read", "fix its permissions"):
+    with reading(root):
         pairs = dataset_layout.pairs(root, **options)
     expected = dataset_layout.expected(options)
 
@@ -109,7 +107,8 @@ def index_pairs(
     encoding = dataset_layout.encoding_of(options)
     rows = []
     for pair in chosen:
-        row = _manifest_row(pair, dataset_layout, images_only)
+        with reading(root):
+            row = _manifest_row(pair, dataset_layout, images_only)
         if dataset_layout.encoding_of_pair is not None and row["disparity"]:
             encoding = dataset_layout.encoding_of_pair(pair, **options)
         if encoding and not images_only:

@@ -8,14 +8,12 @@ never match a ``/``.
 import os
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
-from fnmatch import fnmatchcase
 from itertools import count
 from pathlib import Path, PurePosixPath
 from unicodedata import normalize
 
 from supcore.errors import SupError, sanitized
-from supcore.utils.files.lookup import exists, is_dir
+from supcore.utils.files.lookup import exists, is_dir, matching, reading
 
 # The files of a stereo pair by role: left, right and, if there are such files, disparity, segmentation, mask, visible.
 Paths = dict[str, Path]
@@ -178,16 +176,17 @@ def matching_files(root: Path, pattern: str, suffixes: Collection[str], *, stric
     If the pattern is the path of a folder, it matches the files in that folder.
 
     Raises:
-        SupError: no file matches and ``strict`` is True.
+        SupError: no file matches and ``strict`` is True, or a folder that may contain such files cannot be read.
     """
     glob = as_glob(pattern)
-    if is_dir(root / pattern):
-        glob += "/*"
     found = []
-    for file in visible_files(root, glob):
-        # Include broken symlinks, so that they are reported instead of silently skipped.
-        if file.suffix.lower() in suffixes and not is_dir(file):
-            found.append(file)
+    with reading(root):
+        if is_dir(root / pattern):
+            glob += "/*"
+        for file in visible_files(root, glob):
+            # Include broken symlinks, so that they are reported instead of silently skipped.
+            if file.suffix.lower() in suffixes and not is_dir(file):
+                found.append(file)
     if strict and not found:
         if any(file.suffix.lower() in VIDEOS for file in visible_files(root, glob)):
             raise SupError(f"{root / pattern}: contains video, but images are needed; extract them with supcore cut")
@@ -260,60 +259,19 @@ def filled(root: Path, pattern: str, parts: Parts) -> Path:
 # ---- folders and files -----------------------------------------------------------------------------------------------
 
 
-def matching(folder: Path, pattern: str) -> Iterator[Path]:
-    """Yield the paths that match a glob pattern, like ``Path.glob``, except that ``**`` follows symlinks."""
-    beginning, stars, rest = pattern.partition("**/")
-    if not stars:
-        yield from folder.glob(pattern)
-        return
-    starts = folder.glob(beginning) if beginning else [folder]
-    for start in starts:
-        for inner in _folders(start, frozenset()):
-            if rest:
-                yield from matching(inner, rest)
-            else:
-                yield inner
-
-
-def _folders(folder: Path, outer_folders: frozenset[str]) -> Iterator[Path]:
-    """Yield a folder and all its subfolders recursively, following symlinks.
-
-    Args:
-        folder: the folder to start from.
-        outer_folders: the real paths of its ancestors. Symlinks to these folders are skipped to avoid cycles.
-    """
-    real_path = os.path.realpath(folder)
-    if real_path in outer_folders or not is_dir(folder):
-        return
-    yield folder
-    names: list[str] = []
-    with suppress(PermissionError), os.scandir(folder) as entries:
-        names = sorted(entry.name for entry in entries if entry.is_dir())
-    for name in names:
-        yield from _folders(folder / name, outer_folders | {real_path})
-
-
 def visible_files(folder: Path, *patterns: str) -> Iterator[Path]:
     """Yield the non-hidden files below a folder that match any of the glob patterns, unsorted.
 
     Names with a leading dot are skipped, such as the AppleDouble files (``._000000_10.png``) that macOS leaves on
     non-Apple file systems. Hidden folders, such as Jupyter's ``.ipynb_checkpoints`` with its copies of images, are also
     skipped unless the pattern explicitly includes the leading dot.
+
+    Raises:
+        SupError: a folder that may contain such files cannot be read.
     """
-    for pattern in patterns:
-        for file in matching(folder, pattern):
-            *folder_names, file_name = file.parts[len(folder.parts) :]
-            is_hidden = file_name.startswith(".") or any(_is_hidden(name, pattern) for name in folder_names)
-            if not is_hidden:
-                yield file
-
-
-def _is_hidden(folder_name: str, pattern: str) -> bool:
-    """Return whether a folder's name begins with a dot that the glob pattern does not explicitly match."""
-    if not folder_name.startswith("."):
-        return False
-    parts_with_dot = [part for part in pattern.split("/") if part.startswith(".")]
-    return not any(fnmatchcase(folder_name, part) for part in parts_with_dot)
+    with reading(folder):
+        for pattern in patterns:
+            yield from (file for file in matching(folder, pattern) if not file.name.startswith("."))
 
 
 def _no_match(folder: Path, patterns: Sequence[str]) -> SupError:
@@ -345,11 +303,6 @@ def as_spelled(path: Path) -> Path:
             if exists(spelling):
                 return spelling
     return path
-
-
-def is_readable_folder(path: str | Path) -> bool:
-    """Return whether the path is a folder that the current user may list. A symlink loop returns False."""
-    return os.access(path, os.R_OK | os.X_OK) and is_dir(Path(path))
 
 
 def check_path(file: str, place: str) -> None:

@@ -17,7 +17,7 @@ from supcore.data.gray_levels import doubts_about_levels, measure_levels, stretc
 from supcore.data.image_io import LARGEST_VALUE, decoding, read_image
 from supcore.data.pairing import IMAGES, VIDEOS, by_number, matching_files
 from supcore.errors import SupError
-from supcore.utils.files.lookup import is_file
+from supcore.utils.files.lookup import is_file, reading
 from supcore.utils.validation.correspondence import Image, matched_points, shows_something
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
@@ -176,7 +176,9 @@ def _spread_frames(source: Path, every: int | None, value_range: Sequence[float]
 # ---- frames ----------------------------------------------------------------------------------------------------------
 def _frames(source: Path, every: int | None, value_range: Sequence[float] | None = None) -> Iterator[_LazyFrame]:
     """Yield all frames of a video, of an image, or of a folder or pattern of videos or images."""
-    if is_file(source) and source.suffix.lower() not in PICTURES:
+    with reading(source):
+        is_video = is_file(source) and source.suffix.lower() not in PICTURES
+    if is_video:
         yield from _video(source, every, value_range)
         return
 

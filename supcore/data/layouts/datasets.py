@@ -19,7 +19,7 @@ from supcore.data import encodings
 from supcore.data.layouts import own, seven_views
 from supcore.data.pairing import Paths, match_pairs
 from supcore.errors import SupError
-from supcore.utils.files.lookup import is_dir, is_file
+from supcore.utils.files.lookup import is_dir, is_file, matching
 from supcore.utils.imports import signature
 
 
@@ -87,7 +87,7 @@ def kitti_raw(root: Path) -> list[Paths]:
     """KITTI raw, synchronized and rectified: ``<date>/<drive>_sync/image_{02,03}/data``; no ground truth."""
     image = "*/*_sync/image_0{}/data/*.png"
     converted = image.format(2).replace(".png", ".jp*g")
-    if not any(root.glob(image.format(2))) and any(root.glob(converted)):
+    if not any(matching(root, image.format(2))) and any(matching(root, converted)):
         raise SupError(
             f"{root}: this copy of KITTI raw was converted to JPEG, which changes the images; unpack its archives "
             "again, or list the JPEG files with the layout pairs"
@@ -111,7 +111,7 @@ def kitti2012(
     gray: bool = False,
 ) -> list[Paths]:
     """KITTI 2012: color in ``colored_0/1`` (official) or ``image_2/3`` (renamed), gray in ``image_0/1``."""
-    has_official_names = any((root / "training/colored_0").glob("[!.]*_10.png"))
+    has_official_names = any(matching(root, "training/colored_0/*_10.png"))
     if gray:
         left, right = "image_0", "image_1"
     elif has_official_names:
@@ -222,7 +222,7 @@ def _frames(root: Path, rendering: str, scenes: str) -> str:
     png = f"frames_{rendering}"
     webp = f"{png}_webp"
     for folder in (png, webp):
-        if any(root.glob(f"{folder}/{scenes}/left")):
+        if any(matching(root, f"{folder}/{scenes}/left")):
             return folder
     if is_dir(root / webp) and not is_dir(root / png):
         return webp

@@ -13,9 +13,9 @@ from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import StereoSample
-from supcore.data.pairing import is_readable_folder
 from supcore.data.plausibility import check_pairs
 from supcore.errors import SupError
+from supcore.utils.files.lookup import is_readable_folder
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.yaml_files import read_yaml
 
@@ -57,7 +57,7 @@ def paper_pairs(
 
     root = Path(root or settings.get("root", ""))
     if not is_readable_folder(root):
-        raise SupError(f"dataset {dataset}: folder {root} not found or not readable; set it with --root")
+        raise SupError(f"dataset {dataset}: folder {root} not found; set it with --root")
 
     splits = settings["splits"]
     if not split and to_attack:

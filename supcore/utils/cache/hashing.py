@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.utils.files import read_json, sha256
+from supcore.utils.files import lookup, read_json, sha256
 from supcore.utils.files.compressed import decompressed, is_compressed
 
 # Folder for cached hashes and for messages between the scheduler and its jobs. It may be deleted between runs.
@@ -58,10 +58,14 @@ class HashCache:
         Args:
             path: the file or folder.
             stands_for: the path of the original file, if ``path`` is a copy.
+
+        Raises:
+            UnreadableError: the path cannot be read.
         """
         path = self.stand_ins.get(path, path)
         if path not in self._hashes:
-            self._hashes[path] = self._read(path, stands_for or path)
+            with lookup.reading(path):
+                self._hashes[path] = self._read(path, stands_for or path)
         return self._hashes[path]
 
     def assume(self, path: str, digest: str | None) -> None:
@@ -82,9 +86,9 @@ class HashCache:
 
     def _read(self, path: str, original: str) -> str | None:
         file = Path(path)
-        if file.is_dir():
+        if lookup.is_dir(file):
             return digest_of({name: file_hash(file / name) for name in names_in(path)})
-        if not file.is_file():
+        if not lookup.is_file(file):
             return None
         if original in self.readers:
             return self.readers[original](file, original, self)
@@ -103,8 +107,13 @@ def _hash_of_original(file: Path) -> str:
 
 def names_in(folder: str) -> list[str]:
     """Return the sorted relative paths of all files in a folder tree, excluding hidden files such as ``.DS_Store``."""
+
+    def refuse(error: OSError) -> None:
+        if not lookup.is_missing(error):
+            raise lookup.unreadable(error) from error
+
     names = []
-    for parent, _, files in os.walk(folder):
+    for parent, _, files in os.walk(folder, onerror=refuse):
         inner = os.path.relpath(parent, folder)
         names += [f"{inner}/{name}" for name in files if not name.startswith(".")]
     return sorted(names)

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.utils.files import read_json
+from supcore.utils.files import lookup, read_json
 
 FORMAT = 7
 
@@ -57,9 +57,15 @@ class Record:
 
 
 def read_record(file: Path) -> Record | None:
-    """Read the provenance record from a JSON file. Return None if it is missing or damaged."""
+    """Read the provenance record from a JSON file. Return None if it is missing or damaged.
+
+    Raises:
+        UnreadableError: the current user may not read the file.
+    """
     try:
         return Record(**read_json(file)["fingerprint"])
+    except PermissionError as error:
+        raise lookup.unreadable(error) from error
     except OSError, ValueError, KeyError, TypeError:
         return None
 

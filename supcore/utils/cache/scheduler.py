@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from uuid import uuid4
 
-from supcore.errors import SupError
+from supcore.errors import SupError, UnreadableError
 from supcore.utils.cache.graph import Job, JobNode, nodes_to_run
 from supcore.utils.cache.messages import Order, give_order, receipt_of
 from supcore.utils.cache.record import hashes_by_path
@@ -69,11 +69,12 @@ class Run:
 
         Raises:
             CopyError: a current copy of a result cannot be restored.
+            UnreadableError: a result or one of its inputs exists, but cannot be read.
         """
         for node in new_nodes:
             try:
                 self.checker.check(node)
-            except CopyError:
+            except CopyError, UnreadableError:
                 raise
             except Exception as error:
                 # The staleness check can fail in a user's code or on a damaged provenance record.

@@ -1,6 +1,5 @@
 """Validate what the schema cannot: values that contradict each other, and references to undefined entries."""
 
-import os
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any
@@ -9,13 +8,13 @@ from supcore.attack.options import SCENE_BUDGETS
 from supcore.data.download.registry import HubSource
 from supcore.data.encodings import range_text
 from supcore.data.layouts import GENERATED_LAYOUTS, check_layout_options, find_layout
-from supcore.data.pairing import is_readable_folder
-from supcore.errors import SupError
+from supcore.errors import SupError, UnreadableError
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.sup_names import check_tile, tile_size
 from supcore.networks.loading.building import check_network_options
 from supcore.networks.registry import NETWORKS
 from supcore.networks.spec.architecture import Architecture
+from supcore.utils.files.lookup import is_readable, is_readable_folder
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.options import check_names
 from supcore.workflow.planning.plan import Plan
@@ -403,16 +402,25 @@ def _check_fit(plan: Plan, dataset: str) -> None:
 
 # ---- files -----------------------------------------------------------------------------------------------------------
 def missing_files(plan: Plan) -> dict[str, str]:
-    """Return the dataset roots and weights files that are missing or unreadable, by configuration key."""
-    missing = {}
+    """Return the dataset roots and weights files that are missing or unreadable, by configuration key.
+
+    An unreadable path is replaced by the message that says why it cannot be read.
+    """
+    paths = {}
     for dataset in plan.datasets_on_disk:
-        if dataset in plan.fetched_datasets:
-            continue
-        root = str(plan.config["datasets"][dataset].get("root", ""))
-        if not root or not is_readable_folder(resolve_path(root)):
-            missing[f"datasets.{dataset}.root"] = root
+        if dataset not in plan.fetched_datasets:
+            paths[f"datasets.{dataset}.root"] = str(plan.config["datasets"][dataset].get("root", ""))
     for network, entry in plan.config["networks"].items():
         for name, weights in entry["weights"].items():
-            if "bundled" in weights and not os.access(resolve_path(str(weights["bundled"])), os.R_OK):
-                missing[f"networks.{network}.weights.{name}.bundled"] = str(weights["bundled"])
+            if "bundled" in weights:
+                paths[f"networks.{network}.weights.{name}.bundled"] = str(weights["bundled"])
+
+    missing = {}
+    for key, path in paths.items():
+        is_present = is_readable_folder if key.startswith("datasets.") else is_readable
+        try:
+            if not path or not is_present(resolve_path(path)):
+                missing[key] = path
+        except UnreadableError as error:
+            missing[key] = str(error)
     return missing

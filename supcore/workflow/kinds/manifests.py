@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Any
 
 from supcore.data.manifest import FILES, StereoSample, write_manifest
-from supcore.data.pairing import is_readable_folder
-from supcore.errors import SupError
+from supcore.errors import SupError, UnreadableError
 from supcore.utils.cache.hashing import HashCache, names_in
 from supcore.utils.cache.record import Files, Hashes
 from supcore.utils.cache.result import UNLISTED, Result
 from supcore.utils.cache.stale_reasons import Change
+from supcore.utils.files.lookup import is_readable_folder
 from supcore.utils.files.package_files import normalized_path, resolve_path
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.workflow.kinds.base import StereoKind
@@ -35,6 +35,8 @@ class ListedPairs(StereoKind):
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
         try:
             rows = _listed_rows(result, hash_cache)
+        except UnreadableError:
+            raise
         except SupError:
             # The job that writes the manifest reports this error later.
             settings["pairs"] = UNLISTED

@@ -23,9 +23,11 @@ def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], sp
 
 def read_pairs(file: Path, original: str, hash_cache: HashCache) -> str | None:
     """Hash the pairs in a manifest; None if a missing file has no cached hash. A damaged manifest is hashed as is."""
-    with suppress(SupError):
-        return pairs_hash(samples_of(str(file), hash_cache), original, hash_cache)
-    return file_hash(file)
+    try:
+        samples = samples_of(str(file), hash_cache)
+    except SupError:
+        return file_hash(file)
+    return pairs_hash(samples, original, hash_cache)
 
 
 def samples_of(manifest: str, hash_cache: HashCache) -> list[StereoSample]:

@@ -218,6 +218,6 @@ def _not_found(missing: Mapping[str, str | None]) -> str:
     """Format an error message that lists each missing file or folder with its configuration key."""
     lines = [f"  {key}: {path or '(not set)'}" for key, path in missing.items()]
     return (
-        "these paths were not found or not readable; correct the configuration, create links at these paths, "
+        "these paths were not found or cannot be read; correct the configuration, create links at these paths, "
         "or remove a dataset or network with `NAME: null`:\n" + "\n".join(lines)
     )

@@ -11,6 +11,7 @@ from supcore.data.encodings import range_text
 from supcore.data.indexing import IndexedPairs, index_pairs
 from supcore.data.layouts.datasets import class_map
 from supcore.data.manifest import CROP
+from supcore.data.pairing import visible_files
 from supcore.errors import SupError
 from supcore.networks.registry import (
     check_onnx_packages,
@@ -19,7 +20,7 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.header import read_header
 from supcore.networks.spec.resolution import plannable_options, recognized_options
 from supcore.networks.spec.weights import LazyRegistry
-from supcore.utils.files import read_json, sha256
+from supcore.utils.files import lookup, read_json, sha256
 from supcore.utils.files.package_files import resolve_path
 
 
@@ -37,14 +38,16 @@ def _cached_in_folder[Function: Callable[..., Any]](function: Function) -> Funct
 
 @_cached_in_folder
 def file_content(path: str | Path | None) -> str | None:
-    """Return the hash of a file, or None if it is unreadable. The job that needs the file reports the error."""
+    """Return the hash of a file, or None if it is missing. The job that needs a missing file reports the error.
+
+    Raises:
+        UnreadableError: the file cannot be read.
+    """
     if not path:
         return None
-    try:
-        place = Path(resolve_path(str(path)))
-        return sha256(place) if place.is_file() else None
-    except OSError:
-        return None
+    place = Path(resolve_path(str(path)))
+    with lookup.reading(place):
+        return sha256(place) if lookup.is_file(place) else None
 
 
 @_cached_in_folder
@@ -66,17 +69,17 @@ def declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | 
     """Return the hashes of the files that a network declares, including files in declared folders, by file name.
 
     Raises:
-        SupError: a path does not exist.
+        SupError: a path does not exist, or cannot be read.
     """
     contents: dict[str, list[str | None]] = {}
     for path in paths:
         place = Path(resolve_path(path))
-        if not place.exists():
+        if not lookup.is_readable(place):
             raise SupError(f"config key {key}: {path}: not found; correct or remove the path")
-        for file in sorted(place.rglob("*")) if place.is_dir() else [place]:
-            is_hidden = any(part.startswith((".", "__pycache__")) for part in file.relative_to(place).parts)
-            if file.is_file() and not is_hidden:
-                contents.setdefault(file.name, []).append(file_content(file))
+        for file in sorted(visible_files(place, "**/*")) if place.is_dir() else [place]:
+            content = None if "__pycache__" in file.relative_to(place).parts else file_content(file)
+            if content:
+                contents.setdefault(file.name, []).append(content)
     return contents
 
 

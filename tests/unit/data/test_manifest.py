@@ -101,7 +101,7 @@ def frames(pairs):
     return [f"{row['left'].split('_drive_')[1][:4]}/{row['left'][-5]}" for row in pairs.rows]
 
 
-NO_ROOT = ": data root not found or not readable; set datasets.<name>.root to the folder of the dataset"
+NO_ROOT = ": data root not found; set datasets.<name>.root to the folder of the dataset"
 NO_FILES = "… no files match training/image_2/*_10.png; check the data root and the layout"
 
 

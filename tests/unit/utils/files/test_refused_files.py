@@ -26,15 +26,19 @@ from supcore.attack.sup.snapshots import load_snapshots
 from supcore.cli.run import config_file
 from supcore.data.dataset import find_pairs, load_pair
 from supcore.data.download import extract_member, load_registry, unpack
+from supcore.data.file_hashes import listed_digest
 from supcore.data.image_io import read_class_map, read_disparity, read_image
 from supcore.data.indexing import index_pairs, read_exclusions
 from supcore.data.manifest import StereoSample, read_manifest
-from supcore.errors import SupError
+from supcore.errors import SupError, UnreadableError
 from supcore.networks import load_weights
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.cache.hashing import HashCache
+from supcore.utils.cache.record import read_record
 from supcore.utils.files import write_text
 from supcore.utils.files.tensors import read_torch, write_tensors
 from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
+from supcore.workflow.planning.configured_files import declared_contents, file_content
 from tests.conftest import build_small
 from tests.refusal import check_line, check_refusal
 from tests.rehearsal.trees import write_kitti
@@ -373,7 +377,7 @@ DENIED = "… Permission denied … "
 SMALL = StereoPerturbation("full", (64, 64), 0.1)
 # Place, what is tried with it, and how the line goes on behind its name.
 CLOSED = [
-    ("closed folder", lambda p: index_pairs("kitti2015", p), "… not readable; set datasets.<name>.root"),
+    ("closed folder", lambda p: index_pairs("kitti2015", p), f"{DENIED}fix its permissions"),
     ("closed images", lambda p: index_pairs("kitti2015", p), f"{DENIED}fix its permissions"),
     ("closed/image.png", read_image, f"{DENIED}replace the file"),
     ("closed/disparity.pfm", read_disparity, f"{DENIED}check the data root"),
@@ -447,3 +451,51 @@ def test_a_bundled_file_does_not_replace_one_in_a_folder_without_permission(plac
     monkeypatch.chdir(places)
     with ordinary_user(), pytest.raises(SupError, match=r"config/paper\.yaml: cannot be read \(Permission denied\)"):
         config_file("config/paper.yaml")
+
+
+@pytest.fixture
+def scenes(places):
+    """Two scenes with a pair each, next to closed folders that no pattern concerns."""
+    places.chmod(0o755)
+    for scene in ("a", "b"):
+        for view in ("left", "right"):
+            (places / "scenes" / scene / view).mkdir(parents=True)
+            shutil.copy(places / "read only/training/image_2/000000_10.png", places / "scenes" / scene / view / "0.png")
+    for name in ("lost+found", ".Trash-0"):
+        (places / "scenes" / name).mkdir(mode=0)
+    return places / "scenes"
+
+
+@pytest.mark.parametrize("scene", ["{scene}/", "*/", "{part/}", "**/"])
+@pytest.mark.parametrize(("closed", "mode"), [("b", 0), ("b", 0o444), ("b/left", 0o111), ("b/left", 0o444)])
+def test_a_pattern_does_not_omit_the_pairs_of_a_closed_folder(scenes, scene, closed, mode):
+    patterns = {"left": f"{scene}left/*.png", "right": f"{scene}right/*.png"}
+    if scene == "**/":  # without a placeholder, the names must differ
+        for file in list(scenes.glob("b/*/0.png")):
+            file.rename(file.with_stem("1"))
+    with ordinary_user():
+        assert index_pairs("pairs", scenes, **patterns).found == 2
+    (scenes / closed).chmod(mode)
+    with ordinary_user(), pytest.raises(SupError) as refused:
+        index_pairs("pairs", scenes, **patterns)
+    check_line(str(refused.value), f"{scenes / closed}{DENIED}fix its permissions")
+
+
+@pytest.mark.parametrize(("closed", "mode"), [("b", 0), ("b/left", 0o444), ("b/left/0.png", 0)])
+def test_an_input_that_cannot_be_read_does_not_get_its_recorded_hash(scenes, closed, mode):
+    image = str(scenes / "b/left/0.png")
+    pair = StereoSample(image, str(scenes / "a/right/0.png"))
+    known = {}
+    assert listed_digest([pair], known)
+    (scenes / closed).chmod(mode)
+    for action in (
+        lambda: listed_digest([pair], known),
+        lambda: HashCache().of(image),
+        lambda: HashCache().of(str(scenes / "b")),
+        lambda: file_content(image),
+        lambda: declared_contents("files", (str(scenes / "b"),)),
+        lambda: read_record(Path(image)),
+    ):
+        with ordinary_user(), pytest.raises(UnreadableError) as refused:
+            action()
+        check_line(str(refused.value), f"{scenes / closed}{DENIED}fix its permissions")
