@@ -17,7 +17,7 @@
 #           options: arguments of build_network, as in the authors' evaluation; the defaults are, too.
 #           corrected: changes to these options. Not used with --as-published or load_pretrained(…, as_published=True),
 #           or, for the networks of the paper, with `mode: as_published`.
-#           difference: path and sha256 of what a fine-tuning has added to the checkpoint, see resources/defended_weights.
+#           difference: path and sha256 of what a fine-tuning has added to the checkpoint.
 #           With original_share, the result is a mix that has this share of the checkpoint.
 #           tensors: sha256 of the checkpoint's tensors, which then identify it in any file; and the network, weights, size,
 #           file and member of an entry that has them. That entry is used if it is in downloads/, but is not downloaded.
@@ -765,7 +765,7 @@ weights:
   # Scene Flow first; then 160 pairs of KITTI 2015 or 2012, drawn at random. Of the Scene Flow weights, only the three
   # stages before the propagation were checked.
   anynet:
-    kitti15: &anynet_pretrained
+    kitti15:
       file: anynet_checkpoints.zip
       member: checkpoint/kitti2015_ck/checkpoint.tar
       mirrors:
@@ -795,10 +795,6 @@ weights:
       options: {propagation: false}
       sha256: *anynet_sceneflow
       size: 575496
-    defended_kitti:
-      <<: *anynet_pretrained
-      difference: {path: resources/defended_weights/anynet_kitti.safetensors, sha256: "dc446389e2c06ca2"}
-      trained_on: {kitti2015: ":"}  # and KITTI raw
   rtstereonet:
     kitti15:  # the split is unknown
       file: rtstereonet_kitti2015.tar
@@ -816,19 +812,13 @@ weights:
       sha256: *nvtiny
       size: 1978137
   nvresnet2d:
-    kitti_raw: &nvresnet2d_pretrained
+    kitti_raw:
       file: nvresnet2d_trt_weights.bin
       parameters: 732353
       options: {disparity_factor: 513}
       corrected: {disparity_factor: 605}  # the median ratio to the ground truth of KITTI 2015, 000001 to 000026
       sha256: *nvresnet2d
       size: 3570439
-    defended_kitti:
-      <<: *nvresnet2d_pretrained
-      difference: {path: resources/defended_weights/nvresnet2d_kitti.safetensors, sha256: "fc92ba2e1d3265be"}
-      options: {disparity_factor: 605}
-      corrected: {}
-      trained_on: {kitti2015: ":"}  # and KITTI raw
 
   # Optical flow of FlyingChairs and FlyingThings3D; it has seen no stereo pair.
   raft_small:

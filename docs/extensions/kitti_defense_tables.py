@@ -1,6 +1,6 @@
 """The tables of the experiment ``defense_kitti``, for the marks of ``result_tables.py``.
 
-- ``<!-- converged: FOLDER -->`` contains each converged attack on the included weights.
+- ``<!-- converged: FOLDER -->`` contains each converged attack on the weights of seed 0.
 - ``<!-- runs: FOLDER -->`` contains the errors of each training run under each tool.
 - ``<!-- effects: FOLDER -->`` contains the clean errors on other data, and the CPU times.
 

@@ -1,12 +1,11 @@
 """The tables of the defenses, for two marks of ``result_tables.py``.
 
-- ``<!-- defenses: GUARD FINE_TUNING -->`` compares the defenses. It names their folders in ``reference_results/``.
+- ``<!-- defenses: GUARD -->`` compares networks without and with a guard. It names a folder in ``reference_results/``.
 - ``<!-- guard: FILE -->`` shows a file of ``tests/benchmarks/guard.py``, with one row per case.
 """
 
 import pandas as pd
 
-from docs.extensions.kitti_defense_tables import training_runs
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.display_names import display_name
 
@@ -15,9 +14,8 @@ WORST = "worst on KITTI"
 CLEAN_SETS = ["KITTI", "dim", "DrivingStereo", "ETH3D", "MiddEval3"]
 
 
-def table(folders: str) -> str:
+def table(guard_folder: str) -> str:
     """One row per network and defense, with D1 in percent."""
-    guard_folder, tuning_folder = folders.split()
     clean = pd.read_csv(STORED / guard_folder / "clean.csv", index_col=["network", "case"])
     rankings = pd.concat(pd.read_csv(STORED / folder / "ranking.csv") for folder in ("worst", guard_folder))
     ranked = rankings.query("metric == 'd1'").set_index("target")
@@ -27,11 +25,9 @@ def table(folders: str) -> str:
         rows = {
             "none": worst[network] | _cells(clean.loc[network, "unguarded"]),
             "guard": worst[f"{network}_guarded"] | _cells(clean.loc[network, "guarded"]),
-            "fine-tuning": _fine_tuned(network, guard_folder, tuning_folder),
         }
         for defense, cells in rows.items():
-            if cells:
-                printed.append({"network": display_name(network), "defense": defense} | cells)
+            printed.append({"network": display_name(network), "defense": defense} | cells)
     return _markdown(pd.DataFrame(printed, columns=["network", "defense", WORST, *CLEAN_SETS]))
 
 
@@ -53,19 +49,3 @@ def _cells(errors: pd.Series[float]) -> dict[str, str]:
 
 def _worst(d1: float, is_converged: bool) -> dict[str, str]:
     return {WORST: f"{d1:.1f}" if is_converged else f"at least {d1:.1f}"}
-
-
-def _fine_tuned(network: str, guard_folder: str, folder: str) -> dict[str, str]:
-    """The cells of the training run with seed 0, whose weights the library includes for some networks."""
-    runs = training_runs(folder).query("network == @network and method == 'alternating' and seed == '0'")
-    if runs.empty:
-        return {}
-    run = runs.iloc[0]
-    attacks = pd.read_csv(STORED / folder / "converged.csv").query("network == @network")
-    if attacks.empty:
-        return _worst(run["worst"], False) | _cells(
-            pd.Series({"KITTI": run["kitti"], "DrivingStereo": run["driving_stereo"]})
-        )
-    strongest = attacks.loc[attacks["d1"].idxmax()]
-    clean = pd.read_csv(STORED / guard_folder / "fine_tuned.csv", index_col=["network", "case"])
-    return _worst(strongest["d1"], strongest["convergence"] != "growing") | _cells(clean.loc[network, "d1"])

@@ -1,4 +1,6 @@
-"""Attack the included weights `defended_kitti` until the error has converged, and store the results.
+"""Attack the weights of seed 0 of an experiment `defense_kitti` until the error has converged, and store the results.
+
+Run it after the experiment, in the same folder:
 
     python -m tests.benchmarks.converged_attacks anynet make_sup --kitti FOLDER --further FOLDER ... --seeds 0 1 2
 
@@ -50,8 +52,13 @@ MOST_STEPS = 2200  # of `stored_proof`; a step on ResNet-18 2D takes ten times a
 KEYS = ["network", "attack", "pairs", "seed"]
 
 
+def tuned(name):
+    results = Path("results/experiments/defense_kitti", "" if name == "anynet" else name)
+    return load_pretrained(name, results / f"weights/{name}_alternating0/tuned.safetensors")
+
+
 def defended(name):
-    return accelerate(load_pretrained(name, "defended_kitti"))
+    return accelerate(tuned(name))
 
 
 def by_make_sup(name, training, test, seed):
@@ -75,7 +82,7 @@ def by_closing_check(name, training, test, seed):
     network = load_pretrained(name, PRETRAINED[name])
     steps = default_settings(sum(weight.numel() for weight in network.parameters())).steps
     check = DefenseCheck(network, training, given_pairs(test), SIZE, check_efforts(network, SIZE, 10, steps), seed)
-    network.load_state_dict(load_pretrained(name, "defended_kitti").state_dict())
+    network.load_state_dict(tuned(name).state_dict())
     _, tiles, is_growing = check.converged_errors(print)
     return tiles, "growing" if is_growing else "converged"
 
@@ -121,7 +128,7 @@ def store(row, tiles, network, training):
     header |= {"network": row["network"], "weights_hash": weights_hash(network), "attack": "white_box"}
     header |= {"epsilon": EPSILON, "image_size": list(SIZE), "seed": row["seed"]}
     header[HEADER] = [pair_hash(sample) for sample in training.samples]
-    entry = PoolEntry(f"{row['network']}_defended_kitti-{row['attack']}", "white_box", tensors, header)
+    entry = PoolEntry(f"{row['network']}_alternating0-{row['attack']}", "white_box", tensors, header)
     entry.save(FOLDER / "proofs")
 
     file = FOLDER / "converged.csv"

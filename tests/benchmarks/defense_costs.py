@@ -35,14 +35,11 @@ from supcore.training import validate
 from supcore.training.attacks import attack_target
 from supcore.training.before_after import DefenseCheck
 from supcore.training.check_budget import check_efforts
-from supcore.utils.files import read_json, sha256
-from supcore.utils.files.package_files import SHIPPED
-from supcore.utils.files.tensors import read_tensors
+from supcore.utils.files import read_json
 from supcore.utils.files.yaml_files import read_yaml
 
 SIZE = (256, 640)
 MOST_TILT = 30
-INCLUDED = "defended_kitti"  # the rounded weights of seed 0
 
 
 def tilted(pair):
@@ -84,12 +81,6 @@ def closing_check(original, tuned, training, checked, steps):
     return check
 
 
-def is_included(architecture, weights):
-    """Whether the included weights of a network were packed from this file."""
-    packed = SHIPPED / f"resources/defended_weights/{architecture}_kitti.safetensors"
-    return packed.exists() and read_tensors(packed, only_header=True)[1]["before_rounding"] == sha256(weights)
-
-
 def measure(experiment, driving_root):
     plan = plan_of(*RUNS[experiment])
     results = Path("results/experiments", experiment)
@@ -108,10 +99,6 @@ def measure(experiment, driving_root):
         (proof,) = read_json(folder / "row.json")["proofs"]
         sup = StereoPerturbation.load(folder / "proofs" / proof["file"], image_size=SIZE)
         row["benchmark"] = validate(attack_target(tuned), test_frames, perturbation=sup)["d1"]
-        if is_included(architecture, results / f"weights/{name}/tuned.safetensors"):
-            included = load_pretrained(architecture, INCLUDED)
-            rows[f"{architecture}_{INCLUDED}"] = clean_errors(included, sets)
-            rows[f"{architecture}_{INCLUDED}"]["benchmark"] = validate(included, test_frames, perturbation=sup)["d1"]
 
         samples = []
         for split in recipe["datasets"]:

@@ -1,14 +1,12 @@
 """Measure what the experiment `guard` does not cover, and store the results in reference_results/guard/.
 
     python -m tests.benchmarks.guard clean anynet rtstereonet nvresnet2d psmnet
-    python -m tests.benchmarks.guard fine_tuned anynet nvresnet2d
     python -m tests.benchmarks.guard time anynet
     python -m tests.benchmarks.guard limits anynet
 
 `--data` contains kitti2015/, driving_stereo/, eth3d/ and middeval3/. Each run replaces its rows.
 
 - ``clean``: D1 on the 25 test frames of the experiment `compare`, on changed copies of them, and on three other sets.
-- ``fine_tuned``: the same for the included weights ``defended_kitti``, without a guard.
 - ``time``: the CPU time of a prediction at 256 x 640 on one thread.
 - ``limits``: D1 under attacks where the guard protects least: on smooth roads, in dim light, and on single pairs.
 """
@@ -91,13 +89,6 @@ def clean(name, network, arguments):
         yield {"network": name, "case": set_name} | {key: fmean(row[key] for row in rows) for key in rows[0]}
 
 
-def fine_tuned(name, _, arguments):
-    network = accelerate(load_pretrained(name, "defended_kitti"))
-    for set_name in arguments.sets:
-        errors = [d1_error(network.predict(*views), truth) for *views, truth in pairs_of(set_name, arguments.data)]
-        yield {"network": name, "case": set_name, "d1": fmean(map(float, errors))}
-
-
 def milliseconds(network, left, right):
     begin = time.process_time()
     network.predict(left, right)
@@ -136,7 +127,7 @@ def limits(name, network, arguments):
         yield {"network": name, "case": case, "unguarded": unguarded, "guarded": guarded}
 
 
-MEASUREMENTS = {"clean": clean, "fine_tuned": fine_tuned, "time": timed, "limits": limits}
+MEASUREMENTS = {"clean": clean, "time": timed, "limits": limits}
 
 
 def store(row, file):

@@ -92,6 +92,5 @@ def test_align_corners_is_an_option(name, cache, street):
     assert (maps[0] - maps[1]).abs().mean() > 0.05
 
 
-@pytest.mark.parametrize("weights", ["kitti_raw", "defended_kitti"])
-def test_weights_that_have_learned_a_limited_range_are_known(weights, cache):
-    assert disparity_limit(load_pretrained("nvresnet2d", weights, cache=cache, max_disparity=192)) == 96
+def test_weights_that_have_learned_a_limited_range_are_known(cache):
+    assert disparity_limit(load_pretrained("nvresnet2d", "kitti_raw", cache=cache, max_disparity=192)) == 96

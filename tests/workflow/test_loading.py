@@ -88,7 +88,6 @@ CASES = {
     "module_with_its_weights": Case("mine.py:build_trained", None, {"untrained": True}, "6cec3fd4"),
     "onnx": Case("matcher.onnx", None, {"untrained": True}),
     "real_release": Case("nvresnet2d", "kitti_raw", {"registry": "kitti_raw"}, "377c11e1", is_real=True),
-    "real_difference": Case("anynet", "defended_kitti", {"registry": "defended_kitti"}, "c4167bf8", is_real=True),
     "real_file": file("nvresnet2d", f"downloads/{FILES['nvresnet2d']}", "377c11e1", is_real=True),
 }
 

@@ -4,7 +4,6 @@ A difference file contains only the weight changes from fine-tuning, in float16.
 bit-identical weights on every CPU.
 """
 
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -16,36 +15,15 @@ from supcore.networks.loading.learned_ranges import note_learned_range
 from supcore.networks.spec.origin_and_options import WeightsOrigin, record_origin
 from supcore.utils.files import sha256
 from supcore.utils.files.package_files import resolve_path
-from supcore.utils.files.tensors import read_tensors, write_tensors
+from supcore.utils.files.tensors import read_tensors
 from supcore.utils.runtime.resume import network_identity
 
-_FORMAT = 6
 BASE = "difference_from"  # header key for the SHA-256 of the pretrained checkpoint
 
 
 def origin_header(original: nn.Module, original_share: float) -> dict[str, Any]:
     """Return the header entries that describe the original weights: their hash, and their blend fraction in [0, 1)."""
     return {"original_hash": network_identity(original)["weights"][:16], "original_share": original_share}
-
-
-def save_difference(
-    tuned: nn.Module, pretrained: nn.Module, checkpoint_hash: str, path: Path, metadata: Mapping[str, Any]
-) -> None:
-    """Write the difference between the floating-point weights of a fine-tuned network and of its original.
-
-    Args:
-        tuned: the network after fine-tuning.
-        pretrained: the network before fine-tuning.
-        checkpoint_hash: SHA-256 of the file that ``pretrained`` was loaded from.
-        path: a safetensors file.
-        metadata: additional entries for the file's header.
-    """
-    before = pretrained.state_dict()
-    differences = {}
-    for name, after in tuned.state_dict().items():
-        if after.is_floating_point() and not after.equal(before[name]):
-            differences[name] = (after - before[name]).half()
-    write_tensors(path, differences, {**metadata, "format": _FORMAT, BASE: checkpoint_hash})
 
 
 def add_difference(
@@ -56,7 +34,7 @@ def add_difference(
     Args:
         network: a network that has just been loaded from ``checkpoint``.
         checkpoint: the file of the pretrained weights.
-        path: a file that :func:`save_difference` has written.
+        path: a file of format 6, with the difference of each changed weight under its name.
         expected_hash: the SHA-256 of that file, or a prefix of it. Without this check, a damaged file would load.
         original_share: the fraction of the pretrained weights in the result, in [0, 1).
 
@@ -75,5 +53,5 @@ def add_difference(
             if name in differences:
                 # Multiply and add separately: only some CPUs would fuse the two, which changes the rounding.
                 weight.add_((1 - original_share) * differences[name].to(weight))
-    record_origin(network, WeightsOrigin.from_header(header), shipped=path.startswith("resources/defended_weights/"))
+    record_origin(network, WeightsOrigin.from_header(header))
     note_learned_range(network, header)

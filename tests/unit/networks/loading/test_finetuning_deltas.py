@@ -8,8 +8,9 @@ from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.errors import SupError
 from supcore.networks import build_network, save_weights
-from supcore.networks.loading.finetuning_deltas import save_difference
 from supcore.utils.files import sha256
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.tensors import write_tensors
 from supcore.workflow.planning.paper import claimed_run
 from tests.configurations import merged, planned
 
@@ -22,7 +23,9 @@ def write_difference(folder, seed=1, **mix):
     tuned = build_network("anynet")
     checkpoint, difference = folder / "pretrained.safetensors", folder / "difference.safetensors"
     save_weights(pretrained, checkpoint)
-    save_difference(tuned, pretrained, sha256(checkpoint), difference, {"seen_pairs": ["abc"]})
+    before = pretrained.state_dict()
+    changes = {name: (now - before[name]).half() for name, now in tuned.state_dict().items() if now.is_floating_point()}
+    write_tensors(difference, changes, {"seen_pairs": ["abc"], "format": 6, "difference_from": sha256(checkpoint)})
     entry = {"path": str(checkpoint), "difference": {"path": str(difference), "sha256": sha256(difference), **mix}}
     (folder / "weights.yaml").write_text(yaml.safe_dump({"weights": {"anynet": {"tuned": entry}}}))
     return tuned
@@ -64,7 +67,11 @@ def test_a_difference_is_refused_alone_on_another_checkpoint_and_with_a_changed_
         by_name(tmp_path)
 
 
-def test_defended_weights_decide_no_claim_of_the_paper():
-    networks = {"anynet": {"weights": {"released": {"registry": "defended_kitti"}}}}
-    claimed = claimed_run(planned(merged(["config/claims.yaml"], networks=networks)))["networks"]
-    assert set(claimed) == {"rtstereonet", "raft_small", "nvresnet2d", "nvtiny"}
+def test_fine_tuned_weights_of_a_registry_decide_no_claim_of_the_paper(tmp_path):
+    registry = yaml.safe_load(shipped_file("config/weights.yaml").read_text())
+    entries = registry["weights"]["anynet"]
+    entries["tuned"] = entries["kitti15"] | {"difference": {"path": "tuned.safetensors", "sha256": "a" * 16}}
+    (tmp_path / "weights.yaml").write_text(yaml.safe_dump(registry))
+    networks = {"anynet": {"weights": {"released": {"registry": "tuned"}}}}
+    config = merged(["config/claims.yaml"], networks=networks, weights_registry=str(tmp_path / "weights.yaml"))
+    assert set(claimed_run(planned(config))["networks"]) == {"rtstereonet", "raft_small", "nvresnet2d", "nvtiny"}
