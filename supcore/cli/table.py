@@ -20,6 +20,11 @@ if TYPE_CHECKING:
     from supcore.reporting import Matrix
     from supcore.studies import Study
 
+_WITHOUT_METADATA = (
+    "The run's metadata file is missing, so networks and attacks are identified only by their names, and some "
+    "white-box attacks may be unmarked."
+)
+
 
 @click.command(
     "table",
@@ -136,37 +141,51 @@ def _read_study(file: Path) -> tuple[Study, pd.DataFrame, Callable[[Matrix], Mat
     that the study needs are read from the same folder.
     """
     from supcore.evaluation.display_names import print_as_recorded
+    from supcore.reporting.leaderboards.sources import check_roles, unknown_sources
     from supcore.reporting.reproduction.published import load_published
+    from supcore.reporting.tabular.stored_tables import table_settings
     from supcore.studies import STUDIES, make_study
     from supcore.studies.ranking import Ranking
     from supcore.studies.transfer import Transfer
     from supcore.utils.imports import make_own_code_importable
-    from supcore.utils.runtime.provenance import read_provenance
     from supcore.workflow.jobs.tables import read_table
 
-    settings = {}
-    params = {}
-    note = ""
-    provenance = file.with_suffix(".json")
-    if provenance.is_file():
-        make_own_code_importable()
-        recorded = read_provenance(provenance)["settings"]
-        params = recorded["params"]
-        note = recorded.get("caption_note", "")
-        settings = params["study"]
-        if "recorded" in recorded:  # values reported by the upstream jobs, such as whether stripes were selected
-            settings = settings | {"recorded": recorded["recorded"]}
-        print_as_recorded(recorded)
-    elif file.stem not in STUDIES:
+    recorded = table_settings(file)
+    if not recorded and file.stem not in STUDIES:
         raise SupError(
-            f"{file}: the file name is not the name of a study, and {provenance.name} is missing; "
+            f"{file}: the file name is not the name of a study, and {file.stem}.json is missing; "
             f"{known_names(file.stem, STUDIES)}"
         )
+    # A ranking is computed from the transfer table, so that table's metadata applies to both.
+    transfer = file.with_name("transfer.csv")
+    if not recorded and file.stem == "ranking":
+        recorded = table_settings(transfer)
+        if not recorded:
+            raise SupError(
+                f"{file}: cannot be printed without the metadata of its run; keep transfer.csv and transfer.json next "
+                "to it, or run the workflow again to write them"
+            )
+
+    params = recorded.get("params", {})
+    note = recorded.get("caption_note", "")
+    settings = dict(params.get("study", {}))
+    if "recorded" in recorded:  # values reported by the upstream jobs, such as whether stripes were selected
+        settings["recorded"] = recorded["recorded"]
+    if recorded:
+        make_own_code_importable()
+        print_as_recorded(recorded)
     study = make_study(file.stem, settings)
     other_tables = {}
     other_settings = dict(params.get("study_reads", ()))
     for name in study.reads:
         other_tables[name] = read_table(make_study(name, other_settings.get(name, {})), file.with_name(f"{name}.csv"))
+    if isinstance(study, Ranking):
+        check_roles(other_tables["transfer"], params, transfer)
+    table = read_table(study, file)
+    if isinstance(study, Transfer) and not recorded:
+        note = _WITHOUT_METADATA
+        if unknown_sources(table, params):  # print every source in a row of its own
+            study.settings = {"searches": {}, "merged": []}
     published = load_published(shipped_file("resources/published"))
 
     def complete(matrix: Matrix) -> Matrix:
@@ -174,4 +193,4 @@ def _read_study(file: Path) -> tuple[Study, pd.DataFrame, Callable[[Matrix], Mat
             matrix = Transfer("transfer", params.get("evaluation", {}))._with_evaluation(matrix)
         return matrix.with_note(note)
 
-    return study, study.shown(read_table(study, file), other_tables, published), complete
+    return study, study.shown(table, other_tables, published), complete

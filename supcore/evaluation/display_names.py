@@ -218,7 +218,7 @@ def print_miniatures(networks: Mapping[str, Mapping[str, Any]]) -> None:
 
 def print_as_recorded(settings: Mapping[str, Any]) -> None:
     """Register the names, display names and miniatures in the ``settings`` of a table's metadata file."""
-    print_run(settings["params"]["names"])
+    print_run(settings["params"].get("names", {}))
     print_names(settings.get("display_names", {}))
     print_miniatures(settings["params"].get("miniatures", {}))
 

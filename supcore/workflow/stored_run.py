@@ -50,7 +50,7 @@ class StoredRun:
         self.folder = Path("reference_results", config["experiment"], "run")
 
     def write(self, tables: Iterable[str]) -> int:
-        """Store the finished results, copy ``tables`` next to them, and return the number of stored result files."""
+        """Store the finished results, copy ``tables`` and their metadata next to them, and count the result files."""
         files = {}
         for name, patterns in (_SHARED | _RESULTS).items():
             for pattern in patterns:
@@ -71,7 +71,10 @@ class StoredRun:
                 if before != after and not _is_record(path):
                     replacements[before] = after
         for table in map(Path, tables):
-            write_text(self.folder.parent / table.name, _portable(table, replacements))
+            # The commands that print a table read from its metadata file what the sources and the attacks were.
+            metadata = table.with_suffix(".json")
+            for file in (table, metadata) if metadata.is_file() else (table,):
+                write_text(self.folder.parent / file.name, _portable(file, replacements))
         return len(files)
 
     def _relative_paths(self) -> dict[str, str]:

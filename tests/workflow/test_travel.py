@@ -169,6 +169,8 @@ def test_a_stored_experiment_is_a_second_place_for_results(tmp_path, monkeypatch
     for file in first.folder.glob("reference_results/**/*.*"):
         assert file.is_dir() or tmp_path.name.encode() not in file.read_bytes(), file
 
+    assert (first.folder / "reference_results/tiny/transfer.json").is_file()
+
     clone = tmp_path / "clone"
     for name in ("config", "code", "reference_results"):
         shutil.copytree(first.folder / name, clone / name)

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from itertools import combinations
 from pathlib import Path
 from typing import Any
@@ -17,10 +16,11 @@ from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.leaderboards.ranking import BenchmarkResult, Conditions, leaderboard, rank, standing
 from supcore.reporting.leaderboards.reservations import with_reservations
 from supcore.reporting.leaderboards.row import checked, is_same_network
-from supcore.reporting.leaderboards.sources import source_roles
+from supcore.reporting.leaderboards.sources import check_roles, source_roles
 from supcore.reporting.leaderboards.training_runs import merge_runs
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.selection import groups
+from supcore.reporting.tabular.stored_tables import table_settings
 from supcore.utils.files import read_json
 from supcore.utils.files.package_files import SHIPPED
 
@@ -130,7 +130,7 @@ def read_leaderboard(path: str | Path) -> list[BenchmarkResult]:
 def _read_rows(path: str) -> list[BenchmarkResult]:
     """Read leaderboard rows from a benchmark's JSON file, or compute them from a transfer table."""
     if not path.endswith(".json"):
-        return _rows_of_table(read_table(path), Path(path).with_suffix(".json"))
+        return _rows_of_table(Path(path))
     rows = read_leaderboard(path)
     if not all(row["conditions"] for row in rows):
         raise SupError(
@@ -139,18 +139,18 @@ def _read_rows(path: str) -> list[BenchmarkResult]:
     return rows
 
 
-def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[BenchmarkResult]:
+def _rows_of_table(file: Path) -> list[BenchmarkResult]:
     """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
-    names = None
-    searches = None
-    study = {}
-    with suppress(OSError, ValueError, KeyError, TypeError):  # the metadata file may be missing or too old
-        settings = read_json(metadata)["settings"]
-        names = dict(settings["params"]["names"])
+    table = read_table(file)
+    settings = table_settings(file)
+    params = settings.get("params", {})
+    check_roles(table, params, file)
+    study = None
+    if settings:
         print_as_recorded(settings)
-        study = settings["params"]["study"] | {"recorded": settings.get("recorded", {})}
-        searches = list(study["searches"])
-    attacked, searches = source_roles(table, names, searches)
+        study = params.get("study", {}) | {"recorded": settings.get("recorded", {})}
+    names = dict(params["names"]) if "names" in params else None
+    attacked, searches = source_roles(table, names, (study or {}).get("searches"))
 
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):

@@ -19,20 +19,24 @@ GROWING = "The error was still growing when the attack reached its limit."
 NO_GROUND_TRUTH = "There is no ground truth, which hides the errors on clean images."
 FEW_SHAPES = "The attacks lack tall tiles or stripes that follow the scene."
 FIXED_STEPS = "The attacks took a fixed number of steps, and were not continued until they converged."
+UNRECORDED = "The table has no metadata file, which records what the attacks were and whether they have converged."
 
 
 def with_reservations(
-    rows: Sequence[BenchmarkResult], table: pd.DataFrame, settings: Mapping[str, Any]
+    rows: Sequence[BenchmarkResult], table: pd.DataFrame, settings: Mapping[str, Any] | None
 ) -> list[BenchmarkResult]:
     """Add to the ``warnings`` of each row why its error may be far below the worst one, and rank the rows again.
 
     Args:
         rows: the result of :func:`~supcore.reporting.leaderboards.ranking.leaderboard`, for any metric.
         table: the transfer table that the rows were computed from.
-        settings: the settings of the transfer study, with the entry ``recorded``.
+        settings: the settings of the transfer study, with the entry ``recorded``; None if they are not stored.
     """
     from supcore.reporting.leaderboards.ranking import rank
     from supcore.reporting.leaderboards.sources import source_roles
+
+    if settings is None:
+        return rank([row | {"warnings": [*row["warnings"], UNRECORDED]} for row in rows])
 
     attacked, _ = source_roles(table, settings.get("searches"), None)
     errors = reporting.by_best_reference(table)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -9,6 +10,7 @@ import pandas as pd
 from supcore.errors import SupError
 from supcore.evaluation.metric_registry import asked_metrics, optional_metrics
 from supcore.reporting.statistics.summary import METRICS, TEXT_COLUMNS, key_columns, statistics
+from supcore.utils.files import lookup, read_json
 
 
 def read_records(
@@ -55,6 +57,27 @@ def read_csv(path: str | Path, columns: Sequence[str], *, further: bool = False)
     if "n_valid" in columns and not _has_all_errors(frame, [*errors, *asked_metrics(found)]):
         raise SupError(f"{path}: an image with valid pixels has no error value; evaluate this network again")
     return frame[[*columns, *found]]
+
+
+def table_settings(table: Path) -> dict[str, Any]:
+    """Return the ``settings`` in the metadata file next to a study's table; empty if there is no such file.
+
+    Raises:
+        SupError: the file cannot be read, or is not the metadata file of a table.
+    """
+    file = table.with_suffix(".json")
+    try:
+        with lookup.reading(file):
+            if not lookup.exists(file):
+                return {}
+            settings = read_json(file)["settings"]
+        dict(settings["params"].get("names", {}))
+        dict(settings["params"].get("study", {}))
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
+        raise SupError(
+            f"{file}: is not the metadata file of a table; restore it, or run the workflow again to write it"
+        ) from error
+    return dict(settings)
 
 
 def _read_frame(path: str | Path, columns: Sequence[str]) -> pd.DataFrame:

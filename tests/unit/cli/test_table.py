@@ -1,5 +1,8 @@
 """``supcore table`` prints what a paper shows of a run."""
 
+import shutil
+
+import pandas as pd
 import pytest
 
 from supcore.evaluation import display_names
@@ -13,7 +16,8 @@ LABEL = "transfer-tile48-0.02-synthetic-driving-ground-truth-d1"
 @pytest.fixture(autouse=True)
 def names(monkeypatch):
     """No name stays for other tests."""
-    monkeypatch.setattr(display_names, "CHOSEN", {})
+    for registry in ("CHOSEN", "RUN", "_MINIATURES"):
+        monkeypatch.setattr(display_names, registry, {})
 
 
 def test_a_printed_table_has_the_networks_sources_and_names_that_were_asked_for(tmp_path):
@@ -58,3 +62,34 @@ def test_a_table_that_no_study_made_is_refused(tmp_path):
     assert "spread.csv: the file name is not the name of a study, and spread.json is missing; " in refused(
         "table", tmp_path / "spread.csv"
     )
+
+
+@pytest.mark.parametrize(
+    ("command", "file", "metadata", "message"),
+    [
+        (
+            "leaderboard",
+            "transfer.csv",
+            None,
+            "transfer.csv: cannot be ranked, because no metadata describes",
+        ),
+        ("table", "ranking.csv", None, "ranking.csv: cannot be printed without the metadata of its run; "),
+        ("table", "ranking.csv", '{"settings": {"params": {"names": {}}}}', "transfer.csv: cannot be ranked, "),
+        ("leaderboard", "transfer.csv", '{"settings": ', "transfer.json: is not the metadata file of a table; "),
+    ],
+)
+def test_a_ranking_is_not_guessed(tmp_path, command, file, metadata, message):
+    for name in ("transfer.csv", "ranking.csv"):
+        shutil.copy(SHIPPED / "reference_results/guard" / name, tmp_path)
+    if metadata:
+        (tmp_path / "transfer.json").write_text(metadata)
+    assert f"{tmp_path}/{message}" in refused(command, tmp_path / file)
+
+
+def test_a_transfer_table_without_its_metadata_has_every_source_and_says_what_is_unknown(tmp_path):
+    stored = pd.read_csv(SHIPPED / "reference_results/guard/transfer.csv", dtype=str)
+    stored.query("reference == 'ground_truth'").to_csv(tmp_path / "transfer.csv", index=False)
+    supcore("table", tmp_path / "transfer.csv", "--label", "d1", "-o", tmp_path / "table.md")
+    printed = (tmp_path / "table.md").read_text()
+    assert all(display_names.display_name(source) in printed for source in set(stored["source"]))
+    assert "white-box attacks may be unmarked" in printed

@@ -9,6 +9,7 @@ import pytest
 from supcore.evaluation import display_names
 from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.leaderboards.ranking import leaderboard
+from supcore.reporting.leaderboards.reservations import UNRECORDED
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
@@ -211,10 +212,17 @@ def test_the_ranking_and_its_marks_take_the_strongest_shape(tmp_path):
 @pytest.mark.parametrize(("growing", "rank"), [([], 1), ([["aanet_tall", "tall64", 0.02, 0]], None)])
 def test_the_command_leaderboard_ranks_no_attack_that_was_still_growing(tmp_path, growing, rank):
     write_csv(WITH_TALL, tmp_path / "transfer.csv")
-    params = {"names": {}, "study": {"methods": METHODS}}
+    names = {source: [source.partition("_")[0]] for source in WITH_TALL["source"]}
+    params = {"names": names, "study": {"methods": METHODS}}
     write_json(tmp_path / "transfer.json", {"settings": {"params": params, "recorded": {"growing": growing}}})
     (aanet,) = (row for row in merged_leaderboard([tmp_path / "transfer.csv"]) if row["target"] == "aanet")
     assert aanet["rank"] == rank
+
+
+def test_a_table_without_its_metadata_ranks_no_attacked_network(tmp_path):
+    write_csv(WITH_TALL, tmp_path / "transfer.csv")
+    rows = merged_leaderboard([tmp_path / "transfer.csv"])
+    assert {(row["rank"], row["warnings"][-1]) for row in rows if row["white_box"]} == {(None, UNRECORDED)}
 
 
 def test_the_function_leaderboard_needs_no_arguments_to_agree_with_the_ranking():
