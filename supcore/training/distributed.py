@@ -31,6 +31,7 @@ from torch.nn.parallel import DistributedDataParallel
 
 from supcore.errors import SupError
 from supcore.utils.files import checked_writes, checks_of_writes
+from supcore.utils.process.torch_settings import restoring_torch_settings
 from supcore.utils.runtime.device import fix_arithmetic
 from supcore.utils.validation.plausibility import FailedCheck, are_doubts_overruled, noting_doubts, report_failed_checks
 
@@ -163,7 +164,8 @@ def _run(
         torch.cuda.set_device(rank)
     backend = "nccl" if device == "cuda" else "gloo"
     dist.init_process_group(backend, init_method=f"file://{folder / 'processes'}", rank=rank, world_size=count)
-    work, network, arguments = pickle.loads((folder / "order").read_bytes())  # noqa: S301, our parent process wrote it
+    with restoring_torch_settings():  # unpickling imports the network's file, which may change them
+        work, network, arguments = pickle.loads((folder / "order").read_bytes())  # noqa: S301, our parent wrote it
 
     def report(*values: Any) -> None:
         if rank == 0:

@@ -28,7 +28,8 @@ from supcore.training.soap import Soap
 from supcore.training.supervised import Supervised
 from supcore.training.trainable import check_precision
 from supcore.utils.cache.hashing import digest_of
-from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.process.torch_settings import restoring_torch_settings
+from supcore.utils.runtime.device import forked_random_state, use_full_float32
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.runtime.seeding import derived_seed, torch_generator
 from supcore.utils.runtime.stage_versions import versions_of
@@ -156,6 +157,20 @@ def _lack_of_truth(pairs: StereoDataset, options: TrainingOptions) -> str | None
     return f"none of the {len(pairs)} training pairs has a valid pixel of ground truth; check these files"
 
 
+@contextmanager
+def _plain_arithmetic() -> Iterator[None]:
+    """Within the block, compute in full float32, and do not choose GPU algorithms by their speed.
+
+    A network's file may have changed these settings when the caller's script imported it. The processes of one training
+    must not differ in them.
+    """
+    with restoring_torch_settings():
+        use_full_float32()
+        torch.backends.cudnn.benchmark = False
+        yield
+
+
+@_plain_arithmetic()
 def _train(
     network: StereoNetwork,
     training: StereoDataset,

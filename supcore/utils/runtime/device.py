@@ -43,10 +43,15 @@ def use_full_float32() -> None:
     PyTorch enables it by default for convolutions, and NVIDIA's containers enable it for matrix products.
     """
     torch.backends.cudnn.allow_tf32 = False
-    torch.backends.cuda.matmul.allow_tf32 = False
+    torch.set_float32_matmul_precision("highest")
     # The first flag only makes the operators inherit `torch.backends.fp32_precision`, which may be "tf32".
     cudnn: Any = torch.backends.cudnn
     cudnn.conv.fp32_precision = cudnn.rnn.fp32_precision = "ieee"
+    # The same settings let some CPUs round to TensorFloat-32 or bfloat16.
+    mkldnn: Any = torch.backends.mkldnn
+    for operator in (mkldnn.conv, mkldnn.rnn, mkldnn.matmul):
+        if operator.fp32_precision not in ("none", "ieee"):
+            operator.fp32_precision = "ieee"
 
 
 def upload(tensor: Tensor, device: torch.device | str) -> Tensor:

@@ -5,10 +5,16 @@ from contextlib import suppress
 import pytest
 import torch
 
+from supcore.data.augmentation import AugmentationOptions
+from supcore.data.dataset import StereoDataset
+from supcore.data.manifest import StereoSample
 from supcore.networks import build_network
+from supcore.training import TrainingOptions, train_stereo
 from supcore.utils.imports import import_from
 from supcore.utils.process.torch_settings import restoring_torch_settings
 from supcore.utils.runtime.device import use_full_float32
+from tests.toy_network import Toy
+from tests.unit.cli.command import STREETS
 
 MODULE = """
 import torch
@@ -95,3 +101,32 @@ def test_importing_another_extension_changes_no_setting(as_in_a_job, tmp_path, m
     monkeypatch.syspath_prepend(tmp_path)
     assert import_from("benchmarking_extension:NAME") == 1
     assert settings() == as_in_a_job
+
+
+def is_inexact():
+    backends = torch.backends
+    operators = [backends.cuda.matmul, backends.cudnn.conv, backends.mkldnn.conv, backends.mkldnn.matmul]
+    return backends.cudnn.benchmark or any(operator.fp32_precision in ("tf32", "bf16") for operator in operators)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        BENCHMARK,
+        "torch.backends.cuda.matmul.allow_tf32 = torch.backends.cudnn.allow_tf32 = True",
+        "torch.set_float32_matmul_precision('medium')",
+        "torch.backends.fp32_precision = 'tf32'",
+        "torch.backends.cuda.matmul.fp32_precision = torch.backends.cudnn.fp32_precision = 'tf32'",
+    ],
+)
+def test_a_training_has_our_settings_whatever_the_callers_imports_have_set(as_in_a_job, tmp_path, line):
+    network = Toy()
+    seen = []
+    network.register_forward_hook(lambda *_: seen.append(is_inexact()))
+    pair = StereoSample(*(str(STREETS / part / "street_0.png") for part in ("left", "right", "disparity")))
+    options = TrainingOptions(batch=1, steps=1, learning_rate=1e-3, augmentation=AugmentationOptions((32, 64)))
+    exec(line)
+    assert is_inexact()
+    train_stereo(network, StereoDataset([pair]), options, checkpoint=tmp_path / "run.pt")
+    assert seen == [False]
+    assert is_inexact(), "the caller keeps its settings"
