@@ -116,6 +116,14 @@ def test_time_stamps_plan_no_job_and_snakemake_hashes_nothing(project):
     assert re.search(f"{SUP}.*no update", summary)
 
 
+@pytest.mark.promise
+def test_a_networks_code_may_start_worker_processes(project):
+    file = project.path("code") / "matcher.py"
+    loader = "assert list(torch.utils.data.DataLoader([3], batch_size=None, num_workers=1)) == [3]"
+    file.write_text(file.read_text().replace("super().__init__()", f"super().__init__(); {loader}"))
+    assert "evaluate_clean" in jobs(project.make("results/evaluations/mine/own/mine/clean.csv"))
+
+
 def test_moved_files_need_no_job(project):
     for place in project.places:
         project.move(place)

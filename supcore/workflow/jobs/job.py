@@ -94,6 +94,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     gc.freeze()  # stops the garbage collector from scanning the imported libraries, which is slow at exit
     # Restore frequent garbage collection, which supcore/__init__.py reduces during imports.
     gc.set_threshold(min(gc.get_threshold()[0], 10_000))
+    _hide_script(snakemake)
     log_file = Path(snakemake.log[0])
     resources = getattr(snakemake, "resources", {})
     error_before = lasting_error(log_file, resources.get("attempt", 1))
@@ -169,6 +170,18 @@ def job(snakemake: Any) -> Iterator[Job]:
             log.error("error: %s", explanation)
             note_lasting_error(log_file, explanation)
         sys.exit(1)
+
+
+def _hide_script(snakemake: Any) -> None:
+    """Let a user's code start worker processes, even if the job's script has no ``__main__`` guard.
+
+    A new worker runs the main module's file again, if that module has one. A script without the guard would then repeat
+    its job. Without a file, the worker starts as it does from a notebook.
+    """
+    script = vars(sys.modules["__main__"])
+    file = script.get("__file__") if script.get("snakemake") is snakemake else None
+    if file and b"__main__" not in Path(file).read_bytes():
+        del script["__file__"]
 
 
 def job_identity(snakemake: Any) -> dict[str, Any]:
