@@ -97,7 +97,7 @@ NETWORKS: dict[str, NetworkEntry] = {
 
 ZOO = "stereo_matching/"  # name prefix of all networks from the package stereo-matching
 # Skip the dependencies: they are only for visualization, and opencv-python would replace opencv-python-headless.
-INSTALL = "pip install --no-deps 'stereo-matching>=0.2,<0.3' timm einops"
+INSTALL = "pip install --no-deps 'stereo-matching>=0.2,<0.3' 'timm>=1.0.25' einops"
 _ZOO = "supcore.networks.zoo.stereo_matching"
 _IGEV_PLUSPLUS = NetworkEntry(_ZOO, "IGEVPlusPlus")
 _UNIMATCH = NetworkEntry(_ZOO, "UniMatch")

@@ -164,6 +164,8 @@ def _with_builder[Result](name: str, use: Callable[[Any], Result]) -> Result:
         try:
             return repository.load(use_module, own_sources(name))
         except (ImportError, SyntaxError) as error:
+            if isinstance(error, ImportError) and error.name == "torch.jit":
+                raise  # `Surroundings` has a better remedy
             problem = f"network {name}: module {module_name} cannot be imported: {error}"
             if isinstance(error, SyntaxError) or not error.name:
                 raise SupError(problem) from error

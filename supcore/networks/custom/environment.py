@@ -25,6 +25,8 @@ from supcore.utils.process.torch_settings import restoring_torch_settings
 logger = logging.getLogger(__name__)
 
 _LIBRARIES = (Path(torch.__file__).parent, *(Path(__file__).parents[2] / part for part in ("networks", "ops")))
+# The functions of TorchScript that only compile their first argument, which also runs without them.
+_COMPILERS = ("script", "script_method", "interface", "trace")
 AWAITS_WEIGHTS = ContextVar("whether weights will be loaded", default=False)
 _BUILDING_DEVICE: ContextVar[torch.device | None] = ContextVar("device to build on", default=None)
 
@@ -116,9 +118,12 @@ def place_of(error: BaseException) -> str:
 
 
 def _lack(error: BaseException, device: torch.device) -> str | None:
-    """Describe the missing package or GPU that caused an error, with a remedy; return None for any other error."""
+    """Describe the missing package, feature or GPU that caused an error, with a remedy; None for any other error."""
     if isinstance(error, SystemExit) and isinstance(error.__context__, ImportError):
         error = error.__context__
+    torchscript = _torchscript_problem(error)
+    if torchscript:
+        return torchscript
     # A NameError typically results from an optional import that failed.
     if isinstance(error, ImportError | NameError) and error.name:
         return f"needs {error.name} ({sanitized(error, 120)}); install or compile it, or choose options without it"
@@ -126,3 +131,23 @@ def _lack(error: BaseException, device: torch.device) -> str | None:
     if needs_gpu and device.type == "cpu" and not lack_of_memory(error):
         return f"runs on a GPU only ({sanitized(error, 120)}); use --device cuda, or choose options without that part"
     return None
+
+
+def _torchscript_problem(error: BaseException) -> str | None:
+    """Describe an error that is caused by the removal of TorchScript, with a remedy; return None for any other one."""
+    if isinstance(error, AttributeError) and error.obj is torch.jit:
+        name = error.name
+    elif isinstance(error, ImportError) and error.name == "torch.jit":
+        name = error.name_from
+    else:
+        return None
+    if torch.__version__ < "2.16":
+        return None  # this PyTorch has TorchScript, so the name is wrong
+    problem = f"uses torch.jit.{name}, but PyTorch {torch.__version__} has no TorchScript"
+    if name not in _COMPILERS:
+        return f"{problem}; install an earlier version: pip install 'torch<2.16' torchvision"
+    functions = " = ".join(f"torch.jit.{compiler}" for compiler in _COMPILERS)
+    return (
+        f"{problem}; to run that code as plain Python, begin your network's file with: "
+        f"import torch; {functions} = lambda code, *_, **__: code"
+    )

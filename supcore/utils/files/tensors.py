@@ -160,7 +160,7 @@ def refuse_zip_bomb(path: Path) -> None:
     if is_program:
         raise SupError(
             f"{path}: is a TorchScript program, which could run code; if you trust it, save only its weights with "
-            "torch.save(torch.jit.load(PROGRAM).state_dict(), FILE)"
+            "torch.save(torch.jit.load(PROGRAM).state_dict(), FILE), in an environment with PyTorch 2.15 or earlier"
         )
     if unpacked > size:
         raise SupError(f"{path}: refused, it would unpack to {unpacked} bytes; save it without compression")

@@ -291,6 +291,6 @@ def test_wrong_options_and_sizes_are_errors_of_one_line(zoo, name, options, mess
 def test_without_a_fitting_package_one_line_says_what_to_install(monkeypatch, package):
     monkeypatch.setitem(sys.modules, "stereo_matching.models.s2m2.modeling_s2m2", package)
     with pytest.raises(
-        SupError, match=r"^network S2M2: .*; pip install --no-deps 'stereo-matching>=0.2,<0.3' timm einops$"
+        SupError, match=r"^network S2M2: .*; pip install --no-deps 'stereo-matching>=0.2,<0.3' 'timm>=1.0.25' einops$"
     ):
         build_network("stereo_matching/s2m2-l")

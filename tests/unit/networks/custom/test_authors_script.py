@@ -1,6 +1,7 @@
 """Where the library does something else than the authors' script would on a GPU, it says so."""
 
 import random
+import re
 
 import numpy as np
 import pytest
@@ -168,3 +169,20 @@ def test_a_folder_src_is_no_package_for_a_file_that_imports_its_neighbor(tmp_pat
     (tmp_path / "src/their_package/__init__.py").write_text(FILE.read_text())
     (tmp_path / "src/in_src.py").write_text("from their_package import Matcher")
     assert torch.equal(load_pretrained(f"{tmp_path}/src/in_src.py:Matcher", **GIVEN).predict(*PAIR), Matcher()(*PAIR))
+
+
+@pytest.mark.skipif(torch.__version__ < "2.16", reason="this PyTorch has TorchScript")
+@pytest.mark.parametrize(
+    "line",
+    ["softened = torch.jit.script(torch.sigmoid)", "from torch.jit import interface", "torch.jit.trace(abs, -1)"],
+)
+def test_code_with_torchscript_runs_after_the_remedy_in_its_error(tmp_path, monkeypatch, line):
+    name = variant(tmp_path, line)
+    with pytest.raises(SupError, match=r"variant\.py, line \d+, uses torch\.jit\.\w+, but PyTorch") as refused:
+        build_network(name, **GIVEN)
+    remedy = str(refused.value).rpartition("with: ")[2]
+    for function in re.findall(r"torch\.jit\.(\w+)", remedy):  # so that the remedy reaches no other test
+        monkeypatch.setattr(torch.jit, function, None, raising=False)
+    file = tmp_path / "variant.py"
+    file.write_text(f"{remedy}\n{file.read_text()}")
+    assert build_network(name, **GIVEN).predict(*PAIR).isfinite().all()
