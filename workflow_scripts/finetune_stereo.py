@@ -55,15 +55,15 @@ def main():
             trained_on += read_manifest(manifest)
         header = tuning_header(network, trained_on) | origin
 
-        # Blend the weights with the original weights if their clean error is too high.
+        # Blend the weights with the original weights if they fail that check.
         if check:
             least = extension.original_share
             rejected = Path(snakemake.output.weights).with_suffix(".rejected.safetensors")
             share = check.choose_blend(least, header, rejected, present_share=least)
             if check.failed:
                 running.warn(
-                    f"{snakemake.wildcards.network}: uses an original_share of {share:g}, because its clean D1 is "
-                    f"{check.failed[least]:.1f} % with {least:g}, above the limit of {check.limit:.1f} %"
+                    f"{snakemake.wildcards.network}: uses an original_share of {share:g}, because {least:g} raises "
+                    f"{check.reasons[least]}"
                 )
         store(snakemake, network, history, header)
 

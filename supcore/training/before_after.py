@@ -63,15 +63,23 @@ TRIAL_SHARES = (*FALLBACK_SHARES, 0.9, 0.97)
 DARKNESS = 0.25  # the brightness of the dark pairs, relative to the checked pairs
 ATTACKED_PAIRS = 20  # the number of training pairs that the attacks use, as in our experiments with `compare`
 
-# Weights fail the check if their clean D1 exceeds MOST_TIMES_BEFORE * (D1 before training) + MOST_POINTS_MORE.
+# Weights fail the check if an error exceeds MOST_TIMES_BEFORE * (that error before training) + MOST_POINTS_MORE.
 MOST_TIMES_BEFORE = 1.5
 MOST_POINTS_MORE = 1.0
-MOST_CHANGED = 10.0  # without ground truth: the largest acceptable D1 (%) against the original clean predictions
+MOST_CHANGED = 10.0  # the D1 (%) against the original clean predictions that is always acceptable
 LEAST_GAIN = 0.1  # minimum relative reduction of the attacked error
+# What the check limits, by the attributes of `Errors`.
+_LIMITED = {
+    "clean": "the clean D1",
+    "dark": "D1 at a quarter of the brightness",
+    "changed": "the fraction of all pixels that changed on clean images",
+    "lagging": "the fraction of pixels that do not follow a shifted view",
+    "lagging_tilt": "the fraction of pixels that do not follow a tilted view",
+}
 
 
 class RejectedError(SupError):
-    """No blend of the fine-tuned and the original weights has passed the check of the clean error."""
+    """No blend of the fine-tuned and the original weights has passed the check on clean images."""
 
 
 class DefenseCheck:
@@ -88,8 +96,9 @@ class DefenseCheck:
         seed: the seed of the training. The attacks derive random streams from it that the training does not use.
 
     Attributes:
-        limit: the highest clean D1 in percent that passes the check.
+        limits: the highest errors in percent that pass the check, by the attributes of ``Errors``.
         failed: the clean D1 in percent for each fraction of the original weights that has failed the check.
+        reasons: for the same fractions, which error exceeded its limit, as a clause for a message.
 
     Raises:
         SupError: no pixel of the checked pairs has a label.
@@ -122,10 +131,9 @@ class DefenseCheck:
                 f"so the result cannot be checked; check the order of the views, or {more}"
             )
         self._predicted = [_with_prediction(network, pair) for pair in self._pairs]
-        self.limit = MOST_CHANGED
-        if self._has_truth:
-            self.limit = MOST_TIMES_BEFORE * self._clean_error() + MOST_POINTS_MORE
+        self.limits = self._limits()
         self.failed: dict[float, float] = {}
+        self.reasons: dict[float, str] = {}
 
         # Tiles and stripes repeat horizontally, so the attacks need only the central part of very wide images.
         height, width = size
@@ -146,7 +154,7 @@ class DefenseCheck:
     def choose_blend(
         self, least_share: float, header: dict[str, Any], rejected: str | Path | None, present_share: float = 0.0
     ) -> float:
-        """Blend the network's fine-tuned weights with the original weights until their clean error passes the check.
+        """Blend the network's fine-tuned weights with the original weights until they pass the check on clean images.
 
         Robustness falls with the fraction of the original weights, so the first blend that passes is the most robust.
 
@@ -172,32 +180,68 @@ class DefenseCheck:
         tuned = deepcopy(self._trained.state_dict())
         fallbacks = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
 
-        def error_with(share: float) -> float:
+        def excess_with(share: float) -> str | None:
             mixed = mixed_weights(tuned, self._original, share, present_share=present_share)
             self._trained.load_state_dict(tuned if share == present_share else mixed)
-            return self._clean_error()
+            return self._excess()
 
         # `supcore defend --finished` can lower the fraction later, without pairs to check it on.
         for share in (0.0, *fallbacks):
-            if share < least_share and error_with(share) > self.limit:
+            if share < least_share and excess_with(share):
                 header["failed_share"] = share
 
         for share in [least_share, *(share for share in fallbacks if share > least_share)]:
-            error = error_with(share)
-            if error <= self.limit:
+            reason = excess_with(share)
+            if reason is None:
                 header["original_share"] = share
                 return share
-            self.failed[share] = error
+            self.failed[share] = self._clean_error()
+            self.reasons[share] = reason
             header["failed_share"] = share
         self._trained.load_state_dict(tuned)
         file = _unused_name(rejected)
         save_weights(self._trained, file, header)
         remedy = "keep the present fallback" if self.is_guarded else _guard_advice()
         raise RejectedError(
-            f"fine-tuning raised the clean D1 to {self.failed[least_share]:.1f} %, and no blend with the original "
-            f"weights stays within the limit of {self.limit:.1f} %; the rejected weights are in {file}; lower "
-            f"{option_text('learning_rate')}, or {remedy}"
+            f"fine-tuning raised {self.reasons[least_share]}, and no blend with the original weights stays within the "
+            f"limits; the rejected weights are in {file}; lower {option_text('learning_rate')}, or {remedy}"
         )
+
+    def _limits(self) -> dict[str, float]:
+        """Return the highest errors that pass the check, in percent. The network must have its original weights."""
+        clean = self._clean_error() if self._has_truth else 0.0
+        before = {"clean": clean, **self._side_effects()}
+        limits = {name: MOST_TIMES_BEFORE * (error or 0) + MOST_POINTS_MORE for name, error in before.items()}
+        if not self._has_truth:
+            limits["clean"] = MOST_CHANGED
+            limits["dark"] = max(limits["dark"], MOST_CHANGED)
+        limits["changed"] = MOST_CHANGED + clean  # a training may also correct the pixels that were wrong
+        limits["lagging"] = max(limits["lagging"], MOST_LAGGING)
+        limits["lagging_tilt"] = (before["lagging_tilt"] or 0) + MOST_LAGGING
+        return limits
+
+    def _excess(self) -> str | None:
+        """Describe the first error of the current weights that exceeds its limit; return None if they pass."""
+        clean = self._clean_error()
+        errors: dict[str, float | None] = {"clean": clean}
+        if clean <= self.limits["clean"]:  # otherwise, the weights may be too damaged to be evaluated
+            errors |= self._side_effects()
+        for name, error in errors.items():
+            if error is not None and error > self.limits[name]:
+                return f"{_LIMITED[name]} to {error:.1f} %, above its limit of {self.limits[name]:.1f} %"
+        return None
+
+    def _side_effects(self) -> dict[str, float | None]:
+        """Return the entries of ``Errors`` for the current weights, except for ``clean`` and ``attacked``."""
+        network = attack_target(self._network)
+        followed = [self._pairs[index] for index in evenly_spaced(range(len(self._pairs)), FOLLOWED_PAIRS)]
+        with noting_doubts(despite_doubts=True, warn=lambda text: None):  # the limits decide about these errors
+            return {
+                "dark": mean_errors(network, self._pairs, Condition("dark", perturb=_darkened))["d1"],
+                "changed": validate(network, self._predicted)["d1"],
+                "lagging": following(network, followed).get("lagging"),
+                "lagging_tilt": following_tilt(network, followed).get("lagging"),
+            }
 
     def _clean_error(self) -> float:
         """Return the clean D1 of the current weights in percent; 100 if they are too damaged to be evaluated."""
@@ -278,12 +322,7 @@ class DefenseCheck:
         attacked = [self._error_under(network, tiles) for tiles in candidates]
         errors = Errors(validate(network, self._pairs)["d1"], max(attacked))
         if tests_side_effects:
-            dark = mean_errors(network, self._pairs, Condition("dark", perturb=_darkened))
-            errors = replace(errors, dark=dark["d1"], changed=validate(network, self._predicted)["d1"])
-            pairs = [self._pairs[index] for index in evenly_spaced(range(len(self._pairs)), FOLLOWED_PAIRS)]
-            shifted = following(network, pairs)
-            tilted = following_tilt(network, pairs)
-            errors = replace(errors, lagging=shifted.get("lagging"), lagging_tilt=tilted.get("lagging"))
+            errors = Errors(errors.clean, errors.attacked, **self._side_effects())
         return errors, candidates[attacked.index(errors.attacked)]
 
     def _error_under(self, network: StereoNetwork, tiles: Tensor) -> float:
@@ -362,13 +401,8 @@ class DefenseCheck:
         return warnings
 
     def _result_warnings(self, before: Errors, after: Errors) -> list[str]:
-        """Return the warnings about a result that guesses or is ineffective."""
+        """Return the warnings about a result that is ineffective."""
         warnings = []
-        lags_shift = (after.lagging or 0) > max(MOST_LAGGING, before.lagging or 0)
-        lags_tilt = (after.lagging_tilt or 0) > (before.lagging_tilt or 0) + MOST_LAGGING
-        if lags_shift or lags_tilt:
-            remedy = f"raise {option_text('clean_share')}, or add scenes"
-            warnings.append(f"the network now guesses disparities instead of matching the views; {remedy}")
         least_gain = 0 if self.is_guarded else LEAST_GAIN  # a guard is robust before the training
         if after.attacked > (1 - least_gain) * before.attacked:
             needs_guard = self.failed and not (self._efforts.is_trial or self.is_guarded)

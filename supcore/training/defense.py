@@ -93,7 +93,8 @@ def defend(
     modes and ``requires_grad`` flags of the network, and the global random number generators, are the same afterwards.
     Frozen parameters are not trained, unless all parameters are frozen. A caller's autocast is suspended.
 
-    If the clean error rises too much, the new weights are blended with the original weights until it passes the check.
+    If an error on clean or dim pairs rises too much, or if the network begins to guess disparities, the new weights are
+    blended with the original weights until they pass the check.
     After any error or interruption, the network has its original weights.
 
     Args:
@@ -120,7 +121,7 @@ def defend(
             ``checkpoint``, or else in ``TMPDIR``. An existing file is not replaced; the name gets a number instead.
         log: called with lines about the settings and the progress. By default, they go to the logger ``supcore`` at the
             level INFO, and the warnings of the result at the level WARNING. A terminal also shows a progress bar.
-        on_trained: called when the new weights have passed the check of their clean error, before they are attacked,
+        on_trained: called when the new weights have passed the check on clean images, before they are attacked,
             with the ``metadata`` for :func:`~supcore.networks.save_weights`. Use it to save them as early as possible.
 
     Returns:
@@ -170,14 +171,15 @@ def defend(
         header = origin_header(trained, 0.0) | tuning_header_of(trained, training, used) | {"defense": METHOD}
         _train(network, training, options, _extension(network, settings, seed, say), checkpoint, efforts, say)
 
-        # Choose the blend by its clean error, so that the long attack is spent only on weights that are kept.
+        # Choose the blend on clean images, so that the long attack is spent only on weights that are kept.
         try:
             share = check.choose_blend(settings.original_share, header, rejected)
         except RejectedError:
             checkpoint.unlink(missing_ok=True)
             raise
         if check.failed:
-            say(f"Using {option_text('original_share', share)}, because the clean error is too high with less")
+            reason = check.reasons[max(check.reasons)]
+            say(f"Using {option_text('original_share', share)}, because less raises {reason}")
         if on_trained:
             on_trained(header)
 

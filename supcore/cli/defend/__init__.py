@@ -135,9 +135,9 @@ def defend(output: Path, **given: Any) -> None:
     the ground truth where it is available. The default settings suit the size of the network, and are printed at the
     start. In the defaults below, a small network is one with fewer than 200,000 parameters.
 
-    The command then checks the clean error on held-out pairs. If it has risen too much, the new weights are blended
-    with the original weights until it passes. If no blend passes, the command fails, and keeps the weights as
-    NAME.rejected.safetensors.
+    The command then checks the errors on clean, dim and shifted held-out pairs. If one has risen too much, the new
+    weights are blended with the original weights until they pass. If no blend passes, the command fails, and keeps the
+    weights as NAME.rejected.safetensors.
 
     With --guard, the network stays unchanged and only labels the pairs. The command trains and writes the guard's
     fallback, which other commands accept as --guard FILE.

@@ -57,7 +57,7 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
         header["failed_share"] = recorded.failed_share
         if share <= recorded.failed_share:
             text = (
-                f"{finished}: its clean error failed the check up to an original share of {recorded.failed_share:g}; "
+                f"{finished}: failed the check up to an original share of {recorded.failed_share:g}; "
                 "raise --original-share"
             )
             report_failed_checks(FailedCheck(text, is_strong=True))

@@ -263,7 +263,9 @@ def test_without_ground_truth_it_saves_the_first_blend_that_passes_its_check(tmp
     before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())
     assert before == 0 <= after <= 10
     failed = dict(re.findall(r"([\d.]+) \(fails the check\) +([\d.]+) %", said))
-    assert min(map(float, failed.values())) > 10
+    assert float(failed["0"]) > 10
+    error, limit = re.search(r"because less raises .* to ([\d.]+) %, above its limit of ([\d.]+) %", said).groups()
+    assert float(error) > float(limit)
     assert "of the pixels that pass a left-right check" in said
     header = read_tensors(tmp_path / "a.safetensors")[1]
     assert header["original_share"] > header["failed_share"] == max(map(float, failed))
