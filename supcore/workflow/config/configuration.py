@@ -7,7 +7,8 @@ from typing import Any
 
 from supcore.errors import SupError
 from supcore.evaluation.display_names import published_label
-from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.lookup import is_readable
+from supcore.utils.files.package_files import resolve_path, shipped_file
 from supcore.utils.imports import make_own_code_importable
 from supcore.workflow.config.checks import check_plan
 from supcore.workflow.config.experiments import Experiment
@@ -29,7 +30,7 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
         typed: top-level keys that the command line sets, or a mapping of these to their values.
 
     Raises:
-        SupError: the configuration is invalid; the message names the key.
+        SupError: the configuration is invalid, and the message names the key; or a weights file cannot be read.
     """
     if config.get("experiment") is not None:
         files = [*Experiment.named(config["experiment"])._put_below(config), *files]
@@ -40,6 +41,10 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     complete_config(config, shipped_file("config/config.schema.yaml"), typed=set(typed), blank=blank)
     find_places(config)
     plan = checked_plan(config)
+    for network, weights in plan.used_weights:  # raise now, since Snakemake would bury the error among its own lines
+        file = config["networks"][network]["weights"][weights].get("bundled")
+        if file:
+            is_readable(resolve_path(str(file)))
     _name_guarded_networks(config)
     for warning in overridden_settings(plan, files, typed if isinstance(typed, Mapping) else {}):
         logger.warning(warning)

@@ -12,7 +12,6 @@ from pathlib import Path
 from supcore.attack.options import REMOVED_OPTIMIZERS, removed_optimizer_text
 from supcore.errors import SupError
 from supcore.networks.spec.resolution import configured_spec, examined
-from supcore.utils.files.lookup import is_readable
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 from supcore.workflow.checks.gpu import gpu_problem
 from supcore.workflow.checks.selection_leakage import selection_conflicts, training_conflicts
@@ -209,14 +208,14 @@ class Preparation:
             LOGGER.info("\n".join(lines) or "No finished result is stale.", extra={"reasons_of_jobs": reasons})
 
     def _check_weights_files(self) -> None:
-        """Stop if a user's weights file is unreadable, is for another network, or needs options that are not set.
+        """Stop if a user's weights file is for another network, or needs options that the configuration lacks.
 
         The job that converts the file checks this, too, but it runs only once, and never in a dry run.
         """
         for network, weights in self._plan.used_weights:
             spec = configured_spec(self._plan.built(network, weights), self._plan.config, network, weights)
             path = spec.weights.path
-            if path is not None and is_readable(path) and Path(path).is_file():
+            if path is not None and Path(path).is_file():
                 self._report(*examined(spec).doubts)
 
     def _report(self, *failed_checks: FailedCheck) -> None:
