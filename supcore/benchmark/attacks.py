@@ -22,7 +22,7 @@ EPSILON = 0.02
 EPSILONS = (0.005, 0.01, EPSILON)
 TILE = (48, 48)
 
-# The fixed transfer SUPs in resources/benchmark_sups, optimized by release 0.14.0 or earlier: source network and tile size.
+# The fixed transfer SUPs in resources/benchmark_sups: source network and tile size.
 FIXED = {
     "psmnet": "tile96x56",
     "aanet": "tile96x36",
