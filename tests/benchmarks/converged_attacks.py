@@ -21,7 +21,8 @@ from tempfile import TemporaryDirectory
 
 import pandas as pd
 import torch
-from supcore.attack.sup.convergence import Continuation
+from supcore.attack.options import SupOptions
+from supcore.attack.sup.multistart import Multistart
 
 from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, load_pretrained, make_sup
@@ -91,10 +92,10 @@ def by_stored_proof(name, training, test, seed):
     folder = FOLDER if name == "anynet" else FOLDER / name
     (row,) = (row for row in read_json(folder / "leaderboard.json") if row["target"] == f"{name}_alternating0")
     given = StereoPerturbation.load(folder / "proofs" / row["proofs"][0]["file"], image_size=SIZE)
-    continuation = Continuation(
-        [defended(name)], given, *split_pairs(training), {}, seed=seed, tile_size=TILE, most_steps=MOST_STEPS
-    )
-    continued = continuation.run(lambda step: step.validated and print(step.number, step.start, flush=True))
+    sup, options = StereoPerturbation(TILE, SIZE, EPSILON), SupOptions(seed=seed, continued_steps=MOST_STEPS)
+    proof = {"proof": torch.stack((given.left, given.right))}
+    arguments = ([defended(name)], sup, *split_pairs(training), options, {})
+    continued = Multistart(*arguments, candidates=proof.copy, scope="long rounds").run()
     return continued.tiles, continued.convergence
 
 

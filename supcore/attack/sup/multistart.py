@@ -20,7 +20,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import product
-from typing import Any, Literal
+from typing import Any, Literal, cast
 
 import numpy as np
 import torch
@@ -55,6 +55,7 @@ from supcore.attack.sup.starts import (
     zero_starts,
 )
 from supcore.attack.sup.validation import SupValidator
+from supcore.data.dataset import StereoPair
 from supcore.data.device_pairs import DevicePairs
 from supcore.errors import NoGradientError, SupError
 from supcore.evaluation.conditions import Batch, Views
@@ -173,7 +174,7 @@ class Multistart:
         self._scope = scope
         self._rounds = multistart_rounds(options.length(len(training))) if scope == "all" else {}
         self._batches = ordered_batches(len(training), options)
-        self._device_pairs = DevicePairs(training, self._device, options.workers)
+        self._device_pairs = DevicePairs(cast(Sequence[StereoPair], training), self._device, options.workers)
         self._shared: dict[int, Crops] = {}
         self._ascent = ErrorAscent(networks, options, [training[0], training[len(training) - 1]])
         if not state:
@@ -212,8 +213,8 @@ class Multistart:
         batch = state.get("long", {}).get("batch", self._options.batch)
         effort = {"steps": state["steps"], "starts": len(self._starts), "batch": batch}
         winner = self._starts[best["start"] - 1]
-        names = f"start {best['start']} ({winner.origin})", self._starts[winner.root - 1].origin
-        return Outcome(best["tiles"], *names, best["step"], best["score"], state["chosen_by"], convergence, effort)
+        name, root = f"start {best['start']} ({winner.origin})", self._starts[winner.root - 1].origin
+        return Outcome(best["tiles"], name, root, best["step"], best["score"], state["chosen_by"], convergence, effort)
 
     # ---- the short rounds --------------------------------------------------------------------------------------------
 

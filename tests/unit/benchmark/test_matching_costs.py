@@ -31,9 +31,7 @@ def test_the_matching_costs_alone_lead_a_network_too_near_on_another_scene():
     tiles, _ = mislead_costs(context, 0.05**0.5, np.random.default_rng(0))
     views = pairs[1].views()
     sup = StereoPerturbation.from_tiles(*tiles, context.size, 0.02)
-    change = network.predict(*sup(*views)) - network.predict(
-        *views
-    )
+    change = network.predict(*sup(*views)) - network.predict(*views)
     assert (change > 3).float().mean() > 0.2
 
 
