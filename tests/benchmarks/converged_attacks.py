@@ -21,11 +21,11 @@ from tempfile import TemporaryDirectory
 
 import pandas as pd
 import torch
-from supcore.attack.options import SupOptions
-from supcore.attack.sup.multistart import Multistart
 
 from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, load_pretrained, make_sup
+from supcore.attack.options import SupOptions
+from supcore.attack.sup.multistart import Multistart
 from supcore.attack.sup.reference_pairs import split_pairs
 from supcore.benchmark import benchmark
 from supcore.benchmark.pairs import selected
