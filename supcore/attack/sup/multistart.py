@@ -78,6 +78,7 @@ CHECKPOINT_EVERY = 64  # steps; a step of all starts in one batch counts once
 # On a GPU, the long rounds have this many times the crops per step, and this many copies of each start from zero.
 GPU_BATCH = 4
 GPU_COPIES = 2
+_WINDOW_PAIRS = 12  # the number of training pairs on which a start selects its window
 _CACHED_BYTES = 2**28  # for the crops of the short rounds and their clean predictions, which all starts share
 
 Scope = Literal["all", "long rounds", "candidate"]
@@ -437,23 +438,23 @@ class Multistart:
         state = self._state
         epsilon = self._sup.epsilon
         starts = [self._starts[number - 1] for number in numbers]
-        variants: list[list[tuple[Tensor, tuple[int, int] | None]]] = []
+        variants = []
         for start in starts:
             if "long" not in state:
                 start.tiles = epsilon * start.tiles.sign() if length else start.tiles
-                variants.append([(start.tiles, None)])
+                variants.append([start.tiles])
                 continue
             # Rounding strengthens tiles, and allows one-bit storage. It can also expose them to a guard's check.
             rounded = torch.where(start.tiles > 0, epsilon, -epsilon)
-            variants.append([(confined(rounded, rows), rows) for rows in windows(start)])
-            if self._is_guarded:
-                variants[-1].append((confined(start.tiles, start.rows), start.rows))
+            if start.rows is not None:
+                start.rows = self._strongest_window(rounded, windows(start))
+            variants.append([confined(tiles, start.rows) for tiles in (rounded, start.tiles)[: 1 + self._is_guarded]])
             start.velocity = None
-        results = iter(self._validated([tiles for of_start in variants for tiles, _ in of_start]))
+        results = iter(self._validated([tiles for of_start in variants for tiles in of_start]))
 
         for number, start, of_start in zip(numbers, starts, variants, strict=True):
-            validated = [(*variant, next(results)) for variant in of_start]
-            tiles, start.rows, result = max(validated, key=lambda each: each[2][state["chosen_by"]])
+            validated = [(tiles, next(results)) for tiles in of_start]
+            tiles, result = max(validated, key=lambda each: each[1][state["chosen_by"]])
             self._keep_snapshots(state["steps"] + length - 1)
             state["steps"] += length
             start.score = result[state["chosen_by"]]
@@ -465,6 +466,15 @@ class Multistart:
             if start.score > state["best"]["score"]:
                 state["best"] = {"score": start.score, "step": state["steps"], "tiles": tiles, "start": number}
             self._keep_snapshots(state["steps"])
+
+    def _strongest_window(self, tiles: Tensor, choices: Sequence[tuple[int, int]]) -> tuple[int, int]:
+        """Select a window on training pairs. Among so many choices, one would fit the validation pairs by chance."""
+        pairs = [self._pairs.padded(index) for index in evenly_spaced(self._pairs.most_reliable, _WINDOW_PAIRS)]
+        on_device = upload(tiles, self._device)
+        with forked_random_state(self._device, derived_seed(self._options.seed, "window")):
+            judge = SupValidator(self._networks, pairs, None, self._options.batch)
+            results = judge.of_all([partial(_perturbed, confined(on_device, rows)) for rows in choices])
+        return max(zip(choices, results, strict=True), key=lambda each: each[1][judge.score_column])[0]
 
     def _keep_snapshots(self, step: int) -> None:
         """Keep the strongest tiles so far for every requested step up to this one."""

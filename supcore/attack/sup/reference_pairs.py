@@ -60,12 +60,13 @@ class ReferencePairs:
     def draw(self, generator: torch.Generator) -> tuple[Tensor, Tensor, Tensor]:
         """Return a random item. Pairs with ground truth are favored, because they reveal the network's own errors."""
         kind, place = torch.rand(2, generator=generator, device="cpu").tolist()
-        indices = self._with_truth if kind < _TRUTH_SHARE and self._with_truth else range(len(self))
+        indices = self.most_reliable if kind < _TRUTH_SHARE else range(len(self))
         return self[indices[int(place * len(indices))]]
 
     @cached_property
-    def _with_truth(self) -> list[int]:
-        return _with_truth(self._pairs, range(len(self)))
+    def most_reliable(self) -> Sequence[int]:
+        """The indices of the pairs with ground truth, or of all pairs if none has it."""
+        return _with_truth(self._pairs, range(len(self))) or range(len(self))
 
     def padded(self, index: int) -> StereoPair:
         """Return a pair at the common size, on the CPU."""

@@ -118,15 +118,14 @@ def zero_starts(size: tuple[int, int], image_height: int, is_guarded: bool) -> l
     return starts
 
 
-def windows(start: Start) -> list[tuple[int, int] | None]:
+def windows(start: Start) -> list[tuple[int, int]]:
     """Return the windows among which a start selects after a round: at first a grid, and then those near its own.
 
     Examples:
         >>> windows(Start("", torch.zeros(2, 3, 256, 64), rows=(100, 140), errors=[9.0]))[:4]
         [(100, 140), (100, 136), (100, 144), (96, 140)]
     """
-    if start.rows is None:
-        return [None]
+    assert start.rows is not None
     height = start.tiles.shape[2]
     unit = math.ceil(height / _ROW_UNITS)
     top, bottom = start.rows
