@@ -171,6 +171,7 @@ lock: $(VENV)-tools/ready
 		$(PIN) --constraint envs/requirements.lock --group $$group --output-file envs/$$group.lock || exit; \
 	done
 	$(PIN) --no-deps --group zoo --output-file envs/zoo.lock
+	$(PIN) --no-deps --group openvino --output-file envs/openvino.lock
 
 clean:
 	[ ! -d results ] || find results -mindepth 1 -maxdepth 1 ! -name README.md -exec rm -rf {} +

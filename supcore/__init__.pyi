@@ -3,7 +3,8 @@ from .data import read_pair
 from .networks import load_pretrained
 from .networks.acceleration import accelerate
 from .networks.custom.builders import from_module
-from .networks.loading.guarding import guard
+from .networks.guard.building import guard
+from .networks.guard.export import export_guarded
 from .perturbation import StereoPerturbation
 from .training import defend
 
@@ -14,6 +15,7 @@ __all__ = [
     "UniversalAttack",
     "accelerate",
     "defend",
+    "export_guarded",
     "from_module",
     "guard",
     "load_pretrained",

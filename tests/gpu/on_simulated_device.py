@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 import torch
 
+from supcore import guard
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, UniversalAttack, make_sup
 from supcore.attack.options import SupOptions
 from supcore.attack.stripe.resumable_search import search_stripes
@@ -22,11 +23,13 @@ from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
 from supcore.metrics import end_point_error
 from supcore.networks.passes import Passes
+from supcore.networks.passes.replay import _maps_of
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.gpu.simulated import COUNTS, DEVICE, count_passes
 from tests.toy_network import Toy
+from tests.unit.networks.guard.test_guard import drifted, street
 from tests.unit.networks.small import RICHEST, random_pair, sides, untrained
 
 
@@ -130,6 +133,21 @@ def test_steps_do_not_wait_for_the_device(network, images):
         attack.step(*views)
     assert COUNTS["synchronizations"] == 0
     assert 0 <= attack.clipped_fraction < 1
+
+
+def test_a_guard_realigns_without_waiting_for_the_device():
+    left, right, _ = street(64, 128)
+    views = left, drifted(right, 2)
+    network = guard(Toy()).eval()
+    expected = network(*views)
+    views = [view.to(DEVICE).requires_grad_() for view in views]
+    network.to(DEVICE)(*views)
+    COUNTS.clear()
+    output = network(*views)
+    torch.autograd.grad([each.mean() for each in _maps_of(output)], views)
+    assert COUNTS["synchronizations"] == COUNTS["uploads"] == 0
+    assert expected.state.offset > 1
+    assert (output.disparity.cpu() - expected.disparity).abs().median() < 1e-3
 
 
 def test_an_evaluation_takes_batches_of_equal_sizes_and_gives_the_errors_of_the_cpu(make_pairs):

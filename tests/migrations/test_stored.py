@@ -213,16 +213,17 @@ def test_an_alternating_training_and_a_wide_search_resume(release, tmp_path):
 
 @pytest.mark.workflow
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
-def test_a_continued_attack_on_a_guarded_network_resumes(release, tmp_path):
+def test_a_continued_attack_on_an_earlier_guard_is_archived_and_starts_over(release, tmp_path):
     checkpoint = Path("results/checkpoints/train_sup/continued/trained/tile16_eps0.02_seed0.pt")
-    begun = read_checkpoint(checkpoint)
-    Path("short.yaml").write_text("sups: {sources: {continued: {continued_steps: 64}}}")
-    sup = f"{SUPS.format('continued')}/sup.safetensors"
-    said = Workspace(tmp_path).make(sup, config=["stored.yaml", "guarded.yaml", "short.yaml"])
-    assert finished_jobs(said) == {"train_sup": 1}
-    ascent = read_checkpoint(checkpoint)["ascent"]
-    assert ascent["starts"][0]["origin"] == "the unfinished optimization"
-    assert ascent["history"][0]["d1_ground_truth"] == pytest.approx(begun["continuation"]["progress"]["best"]["error"])
+    content = checkpoint.read_bytes()
+    strongest = read_checkpoint(checkpoint)["continuation"]["progress"]["best"]["tiles"]
+    assert StereoPerturbation.load(checkpoint).left.equal(strongest[0])
+    folder = Path(SUPS.format("continued"))
+    said = Workspace(tmp_path).make(f"{folder}/sup.safetensors", config=["stored.yaml", "guarded.yaml"])
+    assert finished_jobs(said)["train_sup"] == 1
+    log = Path("logs/train_sup/continued/trained/tile16_eps0.02_seed0.log").read_text()
+    assert "networks.guard.version 1 → " in log
+    assert [file.read_bytes() for file in checkpoint.parent.glob(".*.replaced_*")] == [content]
 
 
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
@@ -234,14 +235,14 @@ def test_the_training_of_a_fallback_resumes(release):
 
 
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
-def test_a_benchmark_resumes_in_its_continued_attack(release):
+def test_a_benchmark_of_an_earlier_guard_is_archived_and_starts_over(release):
     (checkpoint,) = Path().glob(".row.json*unfinished")
     finished = read_checkpoint(checkpoint)["finished"]
     benchmark = run("benchmark", *PLAIN, *RANGE, "--guard", "--effort", 0.16, "-o", "row.json")
     assert benchmark.exit_code == 0, benchmark.output
-    repeated = set(finished) & set(re.findall(r"finished: (.*)", benchmark.output))
-    assert "finished: continued attack, fold 1" in benchmark.output
-    assert not repeated
+    assert set(finished) & set(re.findall(r"finished: (.*)", benchmark.output))
+    (archived,) = Path().glob(".*row.json*.replaced_*")
+    assert read_checkpoint(archived)["finished"].keys() == finished.keys()
 
 
 @pytest.mark.workflow

@@ -80,7 +80,7 @@ def test_a_lock_holds_the_versions_that_are_asked_for(lock):
 def test_locks_for_the_same_environment_agree():
     """The installation of a second one moves no version of the first."""
     first = pinned("requirements")
-    for lock in ("build", "browser", "zoo"):
+    for lock in ("build", "browser", "zoo", "openvino"):
         assert {name: v for name, v in pinned(lock).items() if first.get(name, v) != v} == {}, "make lock"
 
 
@@ -95,7 +95,7 @@ def test_nothing_is_installed_without_hashes(file):
     for command in commands:
         locked = re.search(r"--require-hashes .*--requirement \S+\.lock", command)
         assert locked or "--no-deps --no-build-isolation --editable ." in command, command
-        assert "--no-build-isolation" in command or re.search(r"(build|browser|zoo)\.lock", command), command
+        assert "--no-build-isolation" in command or re.search(r"(build|browser|zoo|openvino)\.lock", command), command
 
 
 def test_the_parts_of_the_lock_have_every_line_of_it(tmp_path):

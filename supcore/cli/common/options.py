@@ -19,7 +19,7 @@ from supcore.cli.common.streams import STANDARD_OUTPUT, is_streamed, is_streamin
 from supcore.data.encodings import parsed_range
 from supcore.data.pairing import IMAGES, as_glob
 from supcore.errors import SupError
-from supcore.networks.guard import INCLUDED
+from supcore.networks.guard import FALLBACK_TERMS, INCLUDED
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files import check_output
 from supcore.utils.files.package_files import expanded, resolve_path
@@ -167,8 +167,9 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
             is_flag=False,
             flag_value=INCLUDED,
             metavar="[FALLBACK]",
-            help="Guard the network: keep its disparities where the two views confirm them, and use a small robust "
-            "network elsewhere. The optional value is a file that `supcore defend --guard` has written.",
+            help="Guard the network: realign the views, and use a small robust network, the fallback, in regions where "
+            f"the views contradict your network. The included fallback is {FALLBACK_TERMS}. The optional value is "
+            "another fallback, which `supcore defend --guard` has written.",
         ),
         click.option("--key", help="Key of the state dict to load, if the weights file contains several."),
         click.option("--cache", type=PATH, help="Folder for downloaded files. [default: ~/.cache/supcore]"),
@@ -530,7 +531,7 @@ def chosen_network(
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
     from supcore.networks.custom.environment import building_on
-    from supcore.networks.loading import guarding
+    from supcore.networks.guard import building
     from supcore.utils.runtime.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 
@@ -557,7 +558,7 @@ def chosen_network(
 
         check_conventions(loaded)
     if guard is not None:
-        loaded = guarding.guard(loaded, None if guard == INCLUDED else guard)
+        loaded = building.guard(loaded, None if guard == INCLUDED else guard)
     if trains:
         return loaded
     return accelerate(loaded)

@@ -241,6 +241,8 @@ class ModuleNetwork(StereoNetwork):
             self._try_share(code)
             return
 
+        if is_exporting():
+            raise SupError(f"{code.path}: auto-detection cannot run within the exporter; predict one pair first")
         options = OnnxNetworkOptions(code.path, packing="inputs", transposed=False, image_size=code.size, **given)
         found = probe(code, options, has_open_width=True)
         self._fill(asdict(found.feeding) | asdict(found.reading))

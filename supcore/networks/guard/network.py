@@ -1,8 +1,9 @@
 """A network that consists of a main network, a fallback, and the check that chooses between them."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import Any, NamedTuple
 
 import torch
 import torch.nn.functional as F
@@ -10,11 +11,34 @@ from torch import Tensor
 
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.guard import VERSION
+from supcore.networks.guard.alignment import misalignment, raised, slope_of
 from supcore.networks.guard.check import check, soft_step
-from supcore.utils.runtime.device import full_precision, is_exporting
+from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 from supcore.utils.runtime.resume import network_identity
 
 RANGE_OF_WIDTH = 0.25  # the disparity range of a main network that declares none, as a fraction of the width
+
+
+class GuardState(NamedTuple):
+    """What the guard has found in each of N pairs. Every entry has N values.
+
+    Attributes:
+        offset: how far the right view was too low at its center, in pixels; 0 if the views were not realigned.
+        roll: how far the right view was turned counterclockwise, in degrees; 0 if the views were not realigned.
+        replaced: the fraction of pixels whose disparity is that of the fallback.
+        evidence: the fraction of pixels at which the views match under the disparity of either network.
+
+    Examples:
+        >>> from supcore import guard, load_pretrained
+        >>> black = torch.zeros(1, 3, 64, 128)
+        >>> guard(load_pretrained("psmnet", "demo"))(black, black).state.evidence
+        tensor([0.])
+    """
+
+    offset: Tensor
+    roll: Tensor
+    replaced: Tensor
+    evidence: Tensor
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -22,11 +46,13 @@ class GuardedOutput(StereoOutput):
     """The output of a guarded network. All maps are N×1×H×W.
 
     Attributes:
-        main: the main network's disparity, in pixels.
+        main: the main network's disparity for the realigned views, in pixels.
         fallback: the fallback's disparity, in pixels.
-        confirmation: positive where the two views confirm the main network's disparity.
-        margin: positive where ``disparity`` is that of the main network. Apart from the confirmed pixels, this is the
-            case in regions where the two networks hardly disagree.
+        confidence: how likely ``main`` is right, in [0, 1].
+        confirmation: positive where the pixel is :attr:`confirmed`.
+        margin: positive where ``disparity`` is that of the main network, and negative where it is the fallback's.
+        evidence: positive where the views match under the disparity of either network.
+        misalignment: the vertical offset that was removed from the right view, in pixels.
 
     Examples:
         >>> from supcore import guard, load_pretrained
@@ -39,11 +65,24 @@ class GuardedOutput(StereoOutput):
     fallback: Tensor
     confirmation: Tensor
     margin: Tensor
+    confidence: Tensor
+    evidence: Tensor
+    misalignment: Tensor
 
     @property
     def confirmed(self) -> Tensor:
-        """A boolean map of the pixels at which the two views confirm the main network's disparity."""
+        """A boolean map of the pixels where ``main`` is kept, makes the views match, and has a confidence above 0.5."""
         return self.confirmation > 0
+
+    @property
+    def state(self) -> GuardState:
+        """The offset, the roll, and the fractions of pixels that are replaced and that have evidence, for each pair."""
+        rows = self.misalignment.detach()
+        offset = (rows[:, 0, 0, 0] + rows[:, 0, 0, -1]) / 2
+        roll = 0 - slope_of(rows).flatten().atan() * (180 / math.pi)
+        # One axis at a time, because the sum of a whole map would overflow in float16.
+        replaced, evidence = torch.cat([self.margin <= 0, self.evidence > 0], dim=1).float().mean(3).mean(2).unbind(1)
+        return GuardState(offset, roll, replaced, evidence)
 
     def smooth_error(self, error_of: Callable[[Tensor], Tensor]) -> Tensor:
         """Blend the errors of the two networks, so that both networks and the check receive a gradient."""
@@ -116,24 +155,49 @@ class GuardedNetwork(StereoNetwork):
         The arguments are those of the main network.
         """
         options.pop("extra_block", None)  # the tracing ONNX exporter would pass a named argument by position
-        disparity, main, fallback, confirmation, margin = self._run(left, right, True, finest_only=False, **options)
-        if is_exporting():  # a user of the file must not mistake the unguarded disparity for the result
-            return disparity
-        return GuardedOutput(disparity, main=main, fallback=fallback, confirmation=confirmation, margin=margin)
+        self._check_pair(left, right)
+        output = self._output(left, right, **options)
+        return output.disparity if is_exporting() else output  # a file's user must not take `main` for the result
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """Return the guarded disparity, those of both networks, and the two margins of the check."""
+        """Return a list that contains the guarded disparity."""
+        return [self._output(left, right, **options).disparity]
+
+    def _output(self, left: Tensor, right: Tensor, **options: Any) -> GuardedOutput:
+        """Realign the views, run both networks on them, and choose between their disparities."""
+        height, width = map(int, left.shape[2:])
+        with full_precision(left):
+            rows = misalignment(left.float(), right.float())
+            right = raised(at_least_float32(right), rows).to(right.dtype)
         if torch.is_grad_enabled():
             main = self.main(left, right, **options).disparity
         else:
             main = self.main.predict(left, right, **options)
+
         with full_precision(left):
-            fallback = self.fallback(left, right, max_disparity=self.search_range(int(left.shape[3]))).disparity
+            search_range = self.search_range(width)
+            fallback = self.fallback(left, right, max_disparity=search_range).disparity
             # A pixel without a valid disparity, such as a "no match" marker, always receives that of the fallback.
-            is_valid = (main >= -1) & (main < left.shape[3])
+            is_valid = (main >= -1) & (main < width)
             main = torch.where(is_valid, main, fallback)
-            margins = [torch.where(is_valid, margin, -1.0) for margin in check(left, right, main, fallback)]
-        return [torch.where(margins[1] > 0, main, fallback), main, fallback, *margins]
+            verdict = check(left.float(), right.float(), main, fallback, search_range)
+            margin = torch.where(is_valid, verdict.kept, -1.0)
+
+            # A roll also moves each row sideways, which has added a constant to its disparities.
+            from_center = torch.arange(height, device=left.device)[:, None] - (height - 1) / 2
+            sideways = slope_of(rows) * from_center
+            main = main - sideways
+            fallback = fallback - sideways
+        return GuardedOutput(
+            torch.where(margin > 0, main, fallback),
+            main=main,
+            fallback=fallback,
+            confirmation=torch.where(is_valid, verdict.confirmed, -1.0),
+            margin=margin,
+            confidence=torch.where(is_valid, verdict.confidence, 0.0),
+            evidence=verdict.evidence,
+            misalignment=rows.expand_as(main),
+        )
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
         """Return the smooth L1 error, in the form whose gradient reaches both networks and the check."""
@@ -153,9 +217,6 @@ class GuardedNetwork(StereoNetwork):
 
     def _complete_options(self) -> None:
         self._foreign.complete_options(self.main)
-
-    def _use_range(self, values: str) -> None:
-        cast(Any, self.main)._use_range(values)
 
     def _run(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
         # Each of the two networks resizes and pads the images in its own way.

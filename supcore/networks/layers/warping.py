@@ -14,8 +14,10 @@ def sample_at_disparity(of_right: Tensor, disparity: Tensor) -> Tensor:
         [0.0, 5.0, 15.0]
     """
     last = of_right.shape[3] - 1
-    columns = (torch.arange(last + 1, device=disparity.device) - disparity).clamp(0, last)
-    first = columns.detach().nan_to_num(0).long()
-    before = of_right.gather(3, first.expand_as(of_right))
-    behind = of_right.gather(3, (first + 1).clamp(max=last).expand_as(of_right))
-    return before + (columns - first) * (behind - before)
+    disparity = disparity.clamp(-last, last)
+    # Columns are integers, because float16 could not resolve their fractions.
+    whole = disparity.detach().ceil()
+    first = torch.arange(last + 1, device=disparity.device) - whole.long()
+    before = of_right.gather(3, first.clamp(0, last).expand_as(of_right))
+    behind = of_right.gather(3, (first + 1).clamp(0, last).expand_as(of_right))
+    return before + (whole - disparity) * (behind - before)

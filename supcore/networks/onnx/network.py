@@ -26,6 +26,7 @@ from supcore.networks.onnx.parallel import side_by_side
 from supcore.networks.options import OnnxNetworkOptions
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.utils.files.package_files import resolve_path
+from supcore.utils.runtime.device import is_exporting
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
@@ -105,6 +106,8 @@ class OnnxNetwork(StereoNetwork):
         """Return a list that contains the disparity map predicted by the ONNX file."""
         if left.device.type != "cpu":
             _say_on_cpu(self.options.path)
+        if is_exporting():  # only `export_guarded` can copy the file's graph into another one
+            return [self._exact(left, right)]
         views = left.cpu(), right.cpu()
         needs_gradient = torch.is_grad_enabled() and (left.requires_grad or right.requires_grad)
         known = self._graphs.get(tuple(left.shape[2:]))

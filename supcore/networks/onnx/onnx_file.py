@@ -17,6 +17,7 @@ from supcore.errors import SupError, sanitized
 from supcore.networks.autodetect.inputs import FREE_SIZE, Input
 from supcore.networks.onnx import load_check
 from supcore.networks.onnx.onnx_content import content_hash, read_graph
+from supcore.utils.runtime.device import is_exporting
 
 MOST_PIXELS = 2**24  # maximum number of pixels per input (4096×4096)
 
@@ -80,6 +81,8 @@ class OnnxFile:
 
     def run(self, tensors: Sequence[Tensor]) -> list[Tensor]:
         """Run the file on one tensor per input, and return all outputs as float32 tensors without gradients."""
+        if is_exporting():
+            raise SupError(f"{self.path}: PyTorch's exporter cannot include an ONNX file; use supcore.export_guarded")
         arrays = {}
         for given, tensor in zip(self.inputs, tensors, strict=True):
             values = tensor.detach().round().clamp(0, 255) if given.kind == "uint8" else tensor.detach()

@@ -26,6 +26,7 @@ class WeightsOrigin:
         original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
         failed_share: the highest such fraction with which the clean error failed the check of ``supcore defend``.
         defense: the method of ``supcore defend`` with which the weights were last fine-tuned.
+        terms: the terms of use of the weights, which also apply to weights that are derived from them.
         shipped: whether the file contains defended weights that ship with supcore.
         command: the command that wrote the file.
     """
@@ -38,6 +39,7 @@ class WeightsOrigin:
     original_share: Any = None
     failed_share: float | None = None
     defense: str | None = None
+    terms: str | None = None
     shipped: bool = False
     command: str | None = None
 
@@ -53,7 +55,7 @@ class WeightsOrigin:
 
     def inherited_header(self) -> dict[str, Any]:
         """Return the header entries that describe the fine-tuning, for a file to which the weights are saved again."""
-        names = ("seen_pairs", "original_hash", "original_share", "failed_share", "defense")
+        names = ("seen_pairs", "original_hash", "original_share", "failed_share", "defense", "terms")
         entries = {name: getattr(self, name) for name in names}
         return {name: value for name, value in entries.items() if value is not None}
 
@@ -64,6 +66,7 @@ _TYPES: dict[str, Any] = {
     "seen_pairs": list,
     "failed_share": int | float,
     "defense": str,
+    "terms": str,
     "command": str,
 }
 

@@ -7,7 +7,7 @@ import torch
 
 from supcore.networks import StereoNetwork
 from supcore.networks.acceleration import accelerate
-from supcore.networks.loading.guarding import guard
+from supcore.networks.guard.building import guard
 from supcore.networks.spec import loader
 from supcore.networks.spec.resolution import planned_spec
 from supcore.networks.spec.weights import Weights, WeightsKind

@@ -15,14 +15,19 @@ from supcore.attack.options import FIRST_ROUND, SupOptions
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
 from supcore.attack.sup.multistart import Multistart
+from supcore.corruptions import rig
 from supcore.data.given_pairs import given_pairs
 from supcore.data.synthetic import render_scene
 from supcore.errors import NoGradientError, SupError
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork, build_network, load_weights, save_weights
+from supcore.networks.guard import FALLBACK_TERMS, FALLBACK_WEIGHTS
+from supcore.networks.guard.alignment import misalignment, raised
 from supcore.networks.guard.check import check
+from supcore.networks.spec.header import read_header
 from supcore.perturbation import StereoPerturbation
 from supcore.perturbation.compact import Wave
+from supcore.utils.files.tensors import read_tensors, write_tensors
 from supcore.utils.runtime.resume import network_identity
 from tests.toy_network import build_toy
 
@@ -50,10 +55,19 @@ def textured(height=96, width=256, disparity=12, seed=0):
     return wall[..., :width], wall[..., disparity:], torch.full((1, 1, height, width), float(disparity))
 
 
-def test_true_disparities_are_confirmed_and_kept_also_at_occlusions():
-    scene = render_scene("driving", image_size=(128, 320), seed=5, index=0)
+def street(height=128, width=320):
+    scene = render_scene("driving", image_size=(height, width), seed=5, index=0)
     left, right = (torch.from_numpy(view).permute(2, 0, 1)[None] / 255 for view in (scene.left, scene.right))
-    truth = torch.from_numpy(scene.disparity)[None, None]
+    return left, right, torch.from_numpy(scene.disparity)[None, None]
+
+
+def drifted(view, offset=0.0, roll=0.0):
+    image = rig.offset(rig.roll(view[0].permute(1, 2, 0).numpy(), roll), offset)
+    return torch.from_numpy(image).float().clamp(0, 1).permute(2, 0, 1)[None]
+
+
+def test_true_disparities_are_confirmed_and_kept_also_at_occlusions():
+    left, right, truth = street()
     output = guard(Told(truth))(left, right)
     assert output.confirmed.float().mean() > 0.7
     assert d1_error(output.disparity, truth) < 1
@@ -67,7 +81,116 @@ def test_wrong_disparities_are_replaced_and_the_right_ones_stay(wrong):
     output = guard(Told(told))(left, right)
     assert torch.equal(output.disparity[:, :, :64, 32:], told[:, :, :64, 32:])
     assert not output.confirmed[:, :, 128:].any()
+    assert 0.33 < output.state.replaced < 0.67
     assert d1_error(output.disparity[:, :, 128:], truth[:, :, 128:]) < 5
+
+
+@pytest.mark.parametrize(("offset", "roll"), [(0.75, 0), (2, 0), (-3, 0), (5.5, 0), (0, 1), (1.5, -0.7)])
+def test_an_offset_and_a_roll_are_reported_and_removed(offset, roll):
+    left, right, truth = street()
+    guarded = guard(build_toy())
+    seen = []
+    guarded.main.register_forward_pre_hook(lambda _, views: seen.append(views[1]))
+    moved = drifted(right, offset, roll)
+    output = guarded(left, moved)
+    assert float(output.state.offset) == pytest.approx(offset, abs=0.2)
+    assert float(output.state.roll) == pytest.approx(roll, abs=0.1)
+    assert (seen[0] - right).abs().mean() < (moved - right).abs().mean() / 2
+    assert d1_error(output.fallback, truth) < d1_error(guarded(left, right).fallback, truth) + 2.5
+
+
+def test_the_disparities_of_a_rolled_camera_are_those_of_a_level_one():
+    left, right, truth = textured(192)
+    fallback = guard(Told(truth))(left, drifted(right, roll=2)).fallback  # the roll adds ±3.3 px at the top and bottom
+    assert (fallback - truth)[..., 32:].median(dim=3).values.abs().max() < 1.5
+
+
+def test_a_calibrated_pair_stays_untouched_even_beyond_the_range_of_images():
+    left, right, _ = street()
+    right = right.clone()
+    right[..., 0, 0] = 1.01
+    network = build_toy()
+    output = guard(network)(left, right)
+    assert torch.allclose(output.main, network(left, right).disparity, rtol=0, atol=1e-4)
+    assert raised(right, output.misalignment[:, :, :1]).equal(right)
+    assert not output.misalignment.any()
+
+
+@pytest.mark.parametrize("brightness", [1, 0.25, 0])
+def test_a_perturbation_with_an_offset_of_its_own_causes_no_realignment(brightness):
+    left, right, _ = street()
+    blocks = torch.rand(1, 1, 34, 27, generator=torch.Generator().manual_seed(0)).round()
+    pattern = 0.04 * F.interpolate(blocks, scale_factor=(4, 12))[..., :320]
+    views = brightness * left + pattern[:, :, 3:131], brightness * right + pattern[:, :, :128]
+    assert not misalignment(*views).any()
+
+
+def test_the_gradient_of_an_attack_reaches_the_estimate_before_it_takes_effect():
+    left, right, _ = street()
+    right = drifted(right, 0.2).requires_grad_()
+    rows = misalignment(left, right)
+    (gradient,) = torch.autograd.grad(rows.mean(), right)
+    assert not rows.any()
+    assert misalignment(left, right + 0.02 * gradient.sign()).mean() > 0.3
+
+
+def test_each_pair_of_a_batch_is_realigned_by_itself():
+    left, right, _ = street()
+    rights = [right, drifted(right, 2), drifted(right, -1, 0.5)]
+    guarded = guard(build_toy())
+    together = guarded(left.expand(3, -1, -1, -1), torch.cat(rights))
+    for index, view in enumerate(rights):
+        for name, alone in vars(guarded(left, view)).items():
+            if name != "auxiliary":
+                assert (getattr(together, name)[index] - alone).abs().mean() < 1e-3
+
+
+def test_correct_disparities_beyond_the_range_of_the_fallback_are_kept():
+    left, right, truth = street(width=640)
+    left, right, truth = left[..., :-140], right[..., 140:], truth[..., :-140] + 140
+    output = guard(Told(truth))(left, right)
+    assert d1_error(output.fallback, truth) > 90
+    assert output.disparity.equal(truth)
+    assert output.confirmed[..., 200:].float().mean() > 0.7
+
+
+def test_the_confidence_ranks_errors_by_their_size():
+    left, right, truth = textured(192)
+    errors = torch.tensor([0.0, 4, 20]).repeat_interleave(64)[:, None]
+    confidence = guard(Told(truth + errors))(left, right).confidence
+    exact, close, far = (part.median() for part in confidence.chunk(3, dim=2))
+    assert 1 >= exact > 0.9 > close > 0.1 > far >= 0
+
+
+@pytest.mark.parametrize("fault", ["both black", "right black", "right noise"])
+def test_a_dead_camera_confirms_nothing(fault):
+    left, right, truth = street()
+    guarded = guard(Told(truth))
+    assert guarded(left, right).state.evidence > 0.7
+    right = torch.rand_like(right) if fault == "right noise" else 0 * right
+    left = 0 * left if fault == "both black" else left
+    guarded.main.disparity = guarded(left, right).fallback  # even if the networks agree
+    output = guarded(left, right)
+    assert output.confirmed.float().mean() < 0.01
+    assert output.state.evidence < 0.02
+    assert output.confidence.mean() < 0.1
+
+
+def test_stripes_cannot_confirm_their_disparity_in_dim_light():
+    left, right, truth = textured()
+    stripes = 0.02 * torch.sin(torch.arange(256 + 28) / 5).sign() + 0.02
+    output = guard(Told(truth + 16))(left / 4 + stripes[:256], right / 4 + stripes[28:])
+    is_fallback_right = (output.fallback - truth).abs() < 3
+    assert is_fallback_right.any()
+    assert not output.confirmed[is_fallback_right].any()
+
+
+def test_the_check_works_in_float16_on_wide_images():
+    left, right, truth = textured(64, 1280)
+    maps = (left, right, truth + 8 * (torch.arange(64) > 32)[:, None] + 0.25, truth)
+    for exact, rounded in zip(check(*maps), check(*(each.half() for each in maps)), strict=True):
+        assert rounded.dtype == torch.float16
+        assert ((rounded - exact).abs() < 0.1).float().mean() > 0.99
 
 
 def test_faint_stripes_cannot_confirm_their_own_disparity():
@@ -193,23 +316,25 @@ def test_a_program_is_guarded_and_has_no_gradients():
         make_sup(guarded, [(left, right)], steps=2, progress=False)
 
 
-def test_one_onnx_file_gives_the_same_disparities_and_can_be_guarded_again(tmp_path):
-    left, right, truth = (part.contiguous() for part in textured(70, 150, disparity=20))  # beyond the toy's range
-    guarded = guard(build_toy())
-    file = tmp_path / "guarded.onnx"
-    torch.onnx.export(guarded, (left, right), file, external_data=False, verbose=False)
-    assert list(tmp_path.iterdir()) == [file]
-    exported = load_pretrained(str(file), values="0..1", bgr=False, factor=1)
-    for pair in (left, right), textured(70, 150, disparity=6, seed=1)[:2]:
-        assert (exported.predict(*pair) - guarded.predict(*pair)).abs().quantile(0.99) < 0.01
-    assert d1_error(guard(exported).predict(left, right)[..., 32:], truth[..., 32:]) < 10
+def test_a_derived_fallback_states_the_terms_of_the_included_one(tmp_path):
+    tensors, header = read_tensors(FALLBACK_WEIGHTS)
+    assert header.pop("terms") == FALLBACK_TERMS
+    for seen, terms in (header["seen_pairs"], FALLBACK_TERMS), (["of other pairs"], None):
+        write_tensors(tmp_path / "old.safetensors", tensors, header | {"seen_pairs": seen})
+        save_weights(guard(build_toy(), tmp_path / "old.safetensors").fallback, tmp_path / "new.safetensors")
+        assert read_header(tmp_path / "new.safetensors").get("terms") == terms
 
 
 def test_mistakes_are_refused(tmp_path):
     guarded = guard(build_toy())
     save_weights(load_pretrained("psmnet", "demo"), tmp_path / "other.safetensors")
-    with pytest.raises(SupError, match="contains weights of psmnet, not of fallback"):
+    with pytest.raises(SupError, match=r"other\.safetensors: contains weights of psmnet, not of a fallback"):
         guard(build_toy(), tmp_path / "other.safetensors")
+    with pytest.raises(SupError, match=r"psmnet_tile48_norm002\.safetensors: is a SUP, not a fallback"):
+        guard(build_toy(), "resources/benchmark_sups/psmnet_tile48_norm002.safetensors")
+    torch.save(build_toy().state_dict(), tmp_path / "toy.pth")
+    with pytest.raises(SupError, match=r"toy\.pth: is not a usable fallback"):
+        guard(build_toy(), tmp_path / "toy.pth")
     with pytest.raises(SupError, match=r"missing\.safetensors"):
         guard(build_toy(), tmp_path / "missing.safetensors")
     with pytest.raises(SupError, match="from_module"):
