@@ -55,7 +55,7 @@ rule find_overlap:
         versions=versions("overlap"),
         roles=list(USED_PAIRS),
         reported=REPORTED_PAIRS,
-        stated=stated_overlaps(PLAN),
+        stated=stated_overlaps(PLAN) + fallback_overlaps(PLAN),
         sources=[sup["source"] for sup in LOCAL_SUPS],
     script:
         "../workflow_scripts/find_overlap.py"
@@ -79,7 +79,8 @@ use rule find_overlap as find_transfer_overlap with:
         versions=versions("overlap"),
         roles=list(USED_PAIRS),
         reported=TRANSFER_PAIRS,
-        stated=stated_overlaps(PLAN, PLAN.transfer_datasets),
+        stated=stated_overlaps(PLAN, PLAN.transfer_datasets)
+        + fallback_overlaps(PLAN, PLAN.transfer_datasets),
         sources=[sup["source"] for sup in LOCAL_SUPS],
 
 

@@ -60,6 +60,9 @@ with job(snakemake) as running:
         # A zero `original_share` is omitted, so that existing file hashes and dependent results remain valid.
         if origin.original_share:
             header["original_share"] = origin.original_share
+    # A guard's fallback passes its terms and its training pairs on to the weights that are derived from it.
+    if origin.terms:
+        header |= tuning_header(network, []) | {"terms": origin.terms}
     record_origin(network, WeightsOrigin())  # additional header entries would also change the file hash
     save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters", architecture, count)

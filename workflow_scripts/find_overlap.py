@@ -42,6 +42,14 @@ def recorded_overlaps(sources, files, reported):
     return rows
 
 
+def fallback_overlap(role, name, samples, hashes):
+    """Return the overlap row of a guard's fallback, using the hashes of its training pairs."""
+    from supcore.evaluation.pair_hashes import pair_hash
+
+    shared = [sample.left for sample in samples if pair_hash(sample) in hashes]
+    return overlap_row(role, name, samples, shared, "hashes in the file of the fallback")
+
+
 with job(snakemake) as running:
     params = snakemake.params
 
@@ -53,7 +61,8 @@ with job(snakemake) as running:
     rows = compared_pairs(snakemake, running, used, reported)
     rows = [row for row in rows if row["role"] != f"{FOR_OTHER_SPLITS} ({row['reported']})"]
     for role, name, frames in params.stated:
-        rows.append(stated_overlap(role, name, reported[name], frames))
+        find = stated_overlap if isinstance(frames, str) else fallback_overlap
+        rows.append(find(role, name, reported[name], frames))
     if params.sources:
         rows += recorded_overlaps(params.sources, snakemake.input.sups, reported)
 

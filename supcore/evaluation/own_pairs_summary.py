@@ -42,6 +42,20 @@ def summary(records: pd.DataFrame) -> pd.DataFrame:
     return table
 
 
+def state_summary(records: pd.DataFrame) -> pd.DataFrame:
+    """Return the mean state of a guard, with one row per condition. Corruptions with several severities are omitted."""
+    if "corruption" not in records:
+        records = records.assign(corruption=NO_CORRUPTION, severity="0")
+    single = records[records.groupby("corruption")["severity"].transform("nunique") == 1]
+    frames = single.drop_duplicates(["source", "corruption", "image"])
+    means = frames.groupby(["source", "corruption"])[["offset", "roll", "replaced", "evidence"]].mean()
+    rows = sorted(means.index, key=_row_order)
+    table = means.loc[rows] * [1, 1, 100, 100]
+    table.columns = pd.Index(["offset (px)", "roll (degrees)", "replaced (%)", "evidence (%)"])
+    table.index = pd.Index([_row_heading(source, corruption) for source, corruption in rows])
+    return table
+
+
 def _row_order(row: tuple[str, str]) -> tuple[bool, int]:
     """Return the sort key of a row: uncorrupted conditions first, each group in the order of ``CONDITIONS``."""
     source, corruption = row

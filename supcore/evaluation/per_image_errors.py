@@ -23,6 +23,7 @@ from supcore.evaluation.conditions import Condition
 from supcore.evaluation.metric_registry import METRICS
 from supcore.evaluation.predictions import Prediction, Target, predict_attacked
 from supcore.metrics import valid_pixels
+from supcore.networks.guard.network import GuardState
 from supcore.networks.passes import MOST_UNREAD, Passes
 from supcore.utils.files import atomic_path
 
@@ -90,7 +91,10 @@ def image_errors(
 
 
 class _Unread(NamedTuple):
-    """The N×(1 + M) numbers of valid pixels and metrics of a batch against one reference, on the network's device."""
+    """The N×(1 + M) numbers of valid pixels and metrics of a batch against one reference, on the network's device.
+
+    The values end with the state of a guard, if there is one.
+    """
 
     condition: Condition
     reference: str
@@ -113,6 +117,8 @@ def _measure(
     unread = []
     for reference in references or prediction.references:
         values = Passes.measure(prediction.disparity, prediction.references[reference], measures)
+        if prediction.state is not None:
+            values = torch.cat([values, torch.stack(prediction.state, dim=1).to(values)], dim=1)
         unread.append(_Unread(prediction.condition, reference, prediction.batch.images, list(metrics), values))
     return unread
 
@@ -138,10 +144,11 @@ def _read(unread: Sequence[_Unread]) -> list[Row]:
                 "reference": reference,
                 "image": image,
             }
-            for column, error in zip(columns, errors, strict=True):
+            for column, error in zip(columns, errors[: len(columns)], strict=True):
                 # The metrics return 0 for an image without a valid pixel, which would lower the mean over the images.
                 row[column] = error if count > 0 else None
             row["n_valid"] = int(count)
+            row.update(zip(GuardState._fields, errors[len(columns) :], strict=False))
             rows.append(row)
     return rows
 

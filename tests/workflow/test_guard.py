@@ -17,13 +17,15 @@ def test_a_guarded_network_is_attacked_named_and_recomputed_with_another_fallbac
     own = project.config()["networks"]["own"]
     fallback = {"weights": {"included": {"bundled": FALLBACK_WEIGHTS}, "adapted": {"finetune": "adapt"}}}
     split = {"dataset": "mine", "split": "train"}
-    recipe = {"datasets": [split], "validation": split, "crop_size": [16, 32], "steps": 2, "batch": 1}
+    tested = {"dataset": "mine", "split": "test"}
+    recipe = {"datasets": [tested], "validation": split, "crop_size": [16, 32], "steps": 2, "batch": 1}
     recipe |= {"start": {"network": "fallback", "weights": "included"}, "learning_rate": 0.01}
     recipe |= {"teacher": {"network": "own", "weights": "mine"}, "alternating": {"attacks": 0}}
     project.more = {"networks": {"own": own, "fallback": fallback}, "finetuning": {"adapt": recipe}}
     project.more["sups"] = project.config()["sups"] | {"sources": {"own": {}}}
     project.more["evaluation"] = {"datasets": {"mine": {"split": "test", "weights": ["mine"], "networks": ["own"]}}}
     project.make("results/weights/fallback/adapted.safetensors")
+    assert b"non-commercial" in project.read("results/weights/fallback/adapted.safetensors")
     shutil.copy(REPOSITORY / FALLBACK_WEIGHTS, tmp_path / "fallback.safetensors")
 
     project.more = {"networks": {"own": own | {"guard": "fallback.safetensors"}}}
@@ -33,6 +35,9 @@ def test_a_guarded_network_is_attacked_named_and_recomputed_with_another_fallbac
 
     shutil.copy(tmp_path / "results/weights/fallback/adapted.safetensors", tmp_path / "fallback.safetensors")
     assert "train_sup" in project.make("--dry-run", "results/tables/transfer.md")
+    project.make("results/tables/overlap.csv")
+    overlap = pd.read_csv(tmp_path / "results/tables/overlap.csv").set_index("role")
+    assert overlap["share"]["training a guard's fallback (own)"] == 1
 
     (tmp_path / "fallback.safetensors").unlink()
     assert "networks.own.guard: fallback.safetensors: not found" in project.run("--dry-run").stdout

@@ -16,6 +16,7 @@ from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.networks.registry import NETWORKS
 from supcore.networks.spec.resolution import default_options
+from supcore.studies.protocol.fallbacks import fallback_findings, fallbacks
 from supcore.studies.protocol.frames import frames_in_words, share_frames, split_frames
 
 if TYPE_CHECKING:
@@ -119,6 +120,8 @@ def describe_networks(plan: Plan) -> dict[str, Any]:
         A mapping with three entries. ``gray`` lists the built-in networks that convert images to grayscale.
         ``external`` lists the networks whose input size is known only after they are built. ``unattacked_weights``
         lists, per dataset, the networks whose evaluated weights differ from the weights that their SUPs attack.
+        If there are guarded networks, a fourth entry, ``guarded``, states for each whether its fallback is the included
+        one.
     """
     attacked: dict[str, set[str]] = {}
     for source in plan.sources:
@@ -131,11 +134,15 @@ def describe_networks(plan: Plan) -> dict[str, Any]:
                 unattacked_weights.setdefault(dataset, []).append(network)
 
     entries = {network: NETWORKS.get(plan.architecture(network)) for network in sorted(plan.networks)}
-    return {
+    description: dict[str, Any] = {
         "gray": [network for network, entry in entries.items() if entry and entry.network == "MCCNN"],
         "external": [network for network in entries if not plan._architecture(network).is_built_in],
         "unattacked_weights": unattacked_weights,
     }
+    guarded = fallbacks(plan, sorted(plan.networks))
+    if guarded:
+        description["guarded"] = {network: fallback is True for network, fallback in guarded.items()}
+    return description
 
 
 def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
@@ -230,6 +237,7 @@ def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:
     networks: dict[str, list[str]] = {"trained": [], "taught": [], "unknown": []}
     for network in plan.targets(dataset):
         findings = set(_findings(plan, dataset, network, plan.evaluation_weights(dataset, network)))
+        findings.update(fallback_findings(plan, dataset, network))
         for finding, names in networks.items():
             if finding in findings:
                 names.append(network)

@@ -40,6 +40,7 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
     perturbed = rows[rows["source"] != CLEAN]
     sentences = [*_evaluation(rows, settings), _D1, mode_in_words(settings, set(rows["target"]))]
     sentences += _network_exceptions(rows, settings)
+    sentences += _guards(rows, settings)
     if len(perturbed):
         sentences.append(_definition(perturbed, settings))
         sentences += _methods(perturbed, settings)
@@ -55,7 +56,7 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
 
 def _names(names: Iterable[str]) -> str:
     """List the printed names of networks or sources."""
-    return listed(map(display_name, ordered(names)))
+    return listed(display_name(name).replace(", guarded", " (guarded)") for name in ordered(names))
 
 
 # ---- evaluation ------------------------------------------------------------------------------------------------------
@@ -102,6 +103,27 @@ def _network_exceptions(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         sentences.append(f"For {_names(gray)}, the perturbed images are converted to gray.")
     for precision, networks in by_precision.items():
         sentences.append(f"We evaluate {_names(networks)} in {precision}.")
+    return sentences
+
+
+def _guards(rows: pd.DataFrame, settings: _Facts) -> list[str]:
+    """Describe the guard, and the training of its fallback."""
+    guarded = settings.get("guarded", {})
+    shown = guarded.keys() & set(rows["target"])
+    if not shown:
+        return []
+    sentences = [
+        f"In {_names(shown)}, a guard removes a vertical offset between the views, and replaces the network's "
+        "disparities in regions where the views contradict them with those of a second, adversarially trained network, "
+        "the fallback."
+    ]
+    included = {network for network in shown if guarded[network]}
+    if included:
+        subject = "The fallback" if included == shown else f"The fallback of {_names(included)}"
+        sentences.append(
+            f"{subject} was trained on KITTI 2015, KITTI raw, Middlebury 2006 and rendered scenes, partly with PSMNet "
+            "as its teacher, and is for non-commercial use only."
+        )
     return sentences
 
 

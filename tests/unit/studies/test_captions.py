@@ -41,6 +41,7 @@ sups:
   batch: 1
 evaluation: {datasets: {kitti2015: {split: test, weights: [used, own]}}}
 """)
+GUARDED = "networks: {mine: {architecture: raft_small, weights: things, guard: %s}}"
 RECIPE = """
 training:
   recipe:
@@ -161,6 +162,11 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
         ),
         ("networks: {mine: {architecture: anynet, weights: {own: {bundled: a.pth}}}}", "data of mine is unknown."),
         ("networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}", "teacher network of mine"),
+        (GUARDED % "true", "In mine, a guard removes"),
+        (GUARDED % "true", "The fallback was trained on KITTI 2015"),
+        (GUARDED % "true", "training data of PSMNet and mine includes"),  # frame 160
+        (GUARDED % "true" + "\ndatasets: {kitti2015: {splits: {test: '170:'}}}", "teacher network of mine"),
+        (GUARDED % "resources/fallback/fallback.safetensors", "data of mine is unknown"),
         (RECIPE % "late", "The training data of PSMNet and mine includes"),
         (RECIPE % "train", "The training data of PSMNet includes"),
     ],
