@@ -235,14 +235,13 @@ def test_the_training_of_a_fallback_resumes(release):
 
 
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
-def test_a_benchmark_of_an_earlier_guard_is_archived_and_starts_over(release):
+def test_an_interrupted_benchmark_of_protocol_4_is_kept(release):
     (checkpoint,) = Path().glob(".row.json*unfinished")
-    finished = read_checkpoint(checkpoint)["finished"]
-    benchmark = run("benchmark", *PLAIN, *RANGE, "--guard", "--effort", 0.16, "-o", "row.json")
+    content = checkpoint.read_bytes()
+    benchmark = run("benchmark", *PLAIN, *RANGE, "--guard", "--effort", 0.002, "-o", "row.json")
     assert benchmark.exit_code == 0, benchmark.output
-    assert set(finished) & set(re.findall(r"finished: (.*)", benchmark.output))
-    (archived,) = Path().glob(".*row.json*.replaced_*")
-    assert read_checkpoint(archived)["finished"].keys() == finished.keys()
+    assert "unfinished run of protocol 4; finish it with supcore 0.14.0" in benchmark.output
+    assert checkpoint.read_bytes() == content
 
 
 @pytest.mark.workflow

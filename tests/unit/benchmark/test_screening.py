@@ -91,7 +91,7 @@ def test_no_row_of_pixels_is_measured_in_the_fold_that_optimizes_on_it(pairs, fi
         for step in (
             "stripes",
             "gradients",
-            "further starts",
+            "comparison of the stripes",
             "comparison of both",
             "errors under its own perturbations",
         ):
@@ -265,7 +265,7 @@ def test_interruptions_change_no_byte_even_for_a_random_network(pairs, tmp_path)
     whole = attacked(pairs, network, proofs=tmp_path / "whole")
 
     def log(line):
-        if line.endswith(("stripes, fold 1", "gradients, fold 2")):
+        if line.endswith((": stripes, fold 1", ": gradients, fold 2")):
             raise KeyboardInterrupt
 
     options = {"checkpoint": tmp_path / "work", "proofs": tmp_path / "resumed", "log": log}

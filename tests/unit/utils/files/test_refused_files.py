@@ -221,7 +221,7 @@ with warnings.catch_warnings(action="ignore"):
 # Reader, name of the file, how it is made, and how the message goes on after the name.
 REFUSED = [
     (weights, "none.pth", nothing, "file not found; check the path"),
-    (weights, "n" * 300 + ".pth", nothing, "cannot be opened (File name too long); check the path and its permissions"),
+    (weights, "n" * 300 + ".pth", nothing, "file not found; check the path"),
     (weights, "\0.pth", nothing, "file not found; check the path"),
     (weights, "missing.tar", saved({k: v for k, v in STATE.items() if k != FIRST}), OTHER.format("1 missing", FIRST)),
     (weights, "extra.tar", entry("extra", torch.zeros(2)), OTHER.format("1 unexpected", "extra")),
