@@ -1,6 +1,6 @@
 """Export scikit-image's Motorcycle pair as a dataset."""
 
-from supcore.data.conversion import write_motorcycle
+from supcore.data.extract_pairs import write_motorcycle
 from supcore.workflow.jobs.images import write_images
 from supcore.workflow.jobs.job import job
 

@@ -3,8 +3,8 @@
 import tempfile
 from pathlib import Path
 
-from supcore.data.conversion import FILES, write_oak_d
 from supcore.data.download import load_registry, obtained_file, unpack
+from supcore.data.extract_pairs import FILES, write_oak_d
 from supcore.workflow.jobs.images import write_images
 from supcore.workflow.jobs.job import job
 from supcore.workflow.launch.downloads import ARCHIVES

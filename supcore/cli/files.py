@@ -105,7 +105,7 @@ def cut(
 
     The views must be rectified: each scene point must appear in the same image row in both views.
     """
-    from supcore.data.conversion import cut_frames
+    from supcore.data.extract_pairs import cut_frames
 
     pairs = cut_frames(source, output, every, right, views=views, value_range=value_range)
     log_line(f"{output}: {pluralize(pairs, 'pair')} in left/ and right/")

@@ -61,7 +61,7 @@ def recorded_pairs(
 ) -> Iterator[NamedPair]:
     """Yield a PNG file name and the left and right view, H×W×3 uint8 RGB, for each selected frame.
 
-    The arguments are those of :func:`~supcore.data.conversion.cut_frames`.
+    The arguments are those of :func:`~supcore.data.extract_pairs.cut_frames`.
     """
     if views not in (None, *VIEWS):
         raise SupError(f"views {views!r}: unknown; write one of {', '.join(VIEWS)}")

@@ -13,7 +13,7 @@ from torch import Tensor
 
 from supcore.errors import SupError, sanitized
 from supcore.networks.backward import image_gradients
-from supcore.networks.gpu_limits import sampling_in_parts
+from supcore.networks.grid_sample_limit import sampling_in_parts
 from supcore.utils.runtime.device import forked_random_state
 
 # Matches the errors that PyTorch's layers raise when a feature map is too small.

@@ -16,7 +16,7 @@ from torch.utils.checkpoint import checkpoint
 from supcore.benchmark.open_data import IMAGE_SIZE
 from supcore.networks import NETWORKS, StereoNetwork, build_network
 from supcore.networks.backward import image_gradients
-from supcore.networks.gpu_limits import SamplingInParts
+from supcore.networks.grid_sample_limit import SamplingInParts
 from supcore.networks.passes.batch_size import ON_GPU, Batches
 
 aten = torch.ops.aten

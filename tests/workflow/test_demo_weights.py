@@ -4,8 +4,8 @@ import pytest
 import torch
 import yaml
 
-from supcore.data.conversion import write_motorcycle
 from supcore.data.dataset import StereoDataset
+from supcore.data.extract_pairs import write_motorcycle
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.networks import build_network, load_pretrained, load_weights

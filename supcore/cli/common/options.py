@@ -349,13 +349,14 @@ def chosen_dataset(
     ``cache`` is the download folder. The last three arguments are passed to
     :func:`~supcore.evaluation.published.paper_datasets.paper_pairs`.
     """
-    from supcore.evaluation.published.open_data import dataset_root
+    from supcore.data.download.dataset_root import dataset_root
     from supcore.evaluation.published.paper_datasets import paper_pairs
+    from supcore.networks.loading.pretrained import default_cache
 
     if ":" in dataset:
         make_own_code_importable()
     options = named_values(layout_options, "--layout-option")
-    root = dataset_root(dataset, root, options, cache)
+    root = dataset_root(dataset, root, options, cache or default_cache())
     return paper_pairs(
         dataset,
         root,

@@ -14,7 +14,7 @@ from torchvision.models.optical_flow.raft import CorrBlock
 
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.channels_last import memory_format
-from supcore.networks.gpu_limits import sampling_in_parts
+from supcore.networks.grid_sample_limit import sampling_in_parts
 from supcore.networks.options import RAFTSmallOptions
 from supcore.utils.runtime.device import at_least_float32, full_precision
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from supcore.data.conversion import CALIBRATION, write_oak_d
+from supcore.data.extract_pairs import CALIBRATION, write_oak_d
 from supcore.data.image_io import read_image, write_image
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import LAYOUTS, find_layout

@@ -10,8 +10,8 @@ import torch
 from PIL import Image
 
 from supcore.data import find_pairs, match_pairs, read_pair
-from supcore.data.conversion import cut_frames
 from supcore.data.dataset import StereoDataset, cropped, read_ground_truth, whole_tiles
+from supcore.data.extract_pairs import cut_frames
 from supcore.data.image_io import read_image, write_image
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import check_layout_options

@@ -6,7 +6,7 @@ import pytest
 from PIL import Image
 
 from supcore.data import StereoDataset, StereoSample, find_pairs, read_disparity, read_image
-from supcore.data.conversion import cut_frames
+from supcore.data.extract_pairs import cut_frames
 from supcore.data.sequences import are_frames_of_a_video
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError

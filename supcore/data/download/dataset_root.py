@@ -7,7 +7,6 @@ from typing import Any
 from supcore.data.download.datasets import OPEN_DATASETS, is_unpacked_here, obtain_dataset
 from supcore.data.layouts import check_layout_options
 from supcore.errors import SupError
-from supcore.networks.loading.pretrained import default_cache
 
 # The layout options that select a part of a dataset, with the values that correspond to the downloaded part.
 _DOWNLOADED_PART = {"resolution": "Q", "subset": "training", "size": "third", "illumination": None, "exposure": None}
@@ -15,14 +14,14 @@ _DOWNLOADED_PART = {"resolution": "Q", "subset": "training", "size": "third", "i
 _SEARCHING_LAYOUTS = ("middlebury2005", "middlebury2006")
 
 
-def dataset_root(layout: str, root: Path | None, options: Mapping[str, Any], cache: Path | None) -> Path | None:
+def dataset_root(layout: str, root: Path | None, options: Mapping[str, Any], cache: Path) -> Path | None:
     """Return the folder of a dataset. Open datasets are downloaded and unpacked if needed; others return ``root``.
 
     Args:
         layout: the name of the dataset's layout.
         root: the user's copy, packed or unpacked. Defaults to the working directory if it contains the dataset.
         options: options of the layout.
-        cache: folder of downloads, as for :func:`~supcore.networks.load_pretrained`.
+        cache: the folder of downloads.
     """
     if layout not in OPEN_DATASETS:
         return root
@@ -37,4 +36,4 @@ def dataset_root(layout: str, root: Path | None, options: Mapping[str, Any], cac
                 )
     if layout in _SEARCHING_LAYOUTS and not is_unpacked_here(layout, root):
         return root
-    return obtain_dataset(layout, downloads=cache or default_cache(), root=root)
+    return obtain_dataset(layout, downloads=cache, root=root)
