@@ -38,6 +38,7 @@ from supcore.cli.common.options import (
     networks_with_weights,
     optional_pair_options,
     output_option,
+    reserve,
     several_networks_options,
     unfinished_work,
 )
@@ -234,6 +235,8 @@ def attack(
         header["target"] = target
     if crop_size:
         header["crop_size"] = crop_size
+
+    reserve(output)
 
     # A network without gradients is attacked with a stripe search.
     if stripes is None and any(model.target_only for model in models):

@@ -30,6 +30,7 @@ from supcore.cli.common.options import (
     optional_pair_options,
     options_of_each,
     output_option,
+    reserve,
     several_networks_options,
     truth_options,
     unfinished_work,
@@ -197,6 +198,8 @@ def benchmark(
             judge_matcher(model, pairs.tested)
 
     # Benchmark each network.
+    if output and not is_streaming():
+        reserve(output)
     test = partial(verdict_on, seed=seed, effort=effort, proofs=proofs)
     checkpoints = _checkpoints(output, len(models), protocol)
     for retired in LAST_RELEASES:

@@ -468,6 +468,14 @@ def unfinished_work(output: Path) -> Path:
     return output.with_name(f".{output.name}.unfinished")
 
 
+def reserve(output: Path) -> None:
+    """Refuse an output that a running command will write, and keep other commands from it until this one ends."""
+    from supcore.utils.cache.compute_once import lock_job
+
+    lock = lock_job(unfinished_work(output), minutes=0, work=f"computing {output}")
+    click.get_current_context().with_resource(lock)
+
+
 @contextmanager
 def continuable(checkpoint: Path | None = None) -> Iterator[list[bool]]:
     """Run a resumable block of work. After Ctrl-C, print whether rerunning the command will resume the work.

@@ -4,17 +4,19 @@ import pytest
 import torch
 
 from supcore.attack.sup.optimization import SupOptions, optimize_sup
-from supcore.cli.common.options import chosen_network
+from supcore.cli.common.options import chosen_network, unfinished_work
 from supcore.data import find_pairs
 from supcore.data.dataset import StereoDataset
 from supcore.networks import save_weights
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.cache.compute_once import lock_job
 from supcore.utils.files.tensors import read_tensors
 from tests.unit.cli.command import DEMO, PAIR, refused, run, supcore
 from tests.unit.networks.small import untrained
 
 pytestmark = pytest.mark.thorough
 
+STREETS = ("--left", "resources/streets/left", "--right", "resources/streets/right")
 MATCHER = "examples.semi_global_matching:SemiGlobalMatching"
 
 
@@ -27,6 +29,15 @@ def output(tmp_path):
 def nvtiny(tmp_path):
     save_weights(untrained("nvtiny"), tmp_path / "nvtiny.safetensors")
     return str(tmp_path / "nvtiny.safetensors")
+
+
+@pytest.mark.parametrize(("command", "name"), [("attack", "sup.safetensors"), ("benchmark", "row.json")])
+def test_the_output_of_a_running_command_is_refused(command, name, tmp_path):
+    with lock_job(unfinished_work(tmp_path / name)):
+        result = run(command, *DEMO, *STREETS, "-o", tmp_path / name)
+    assert result.exit_code == 1
+    assert f"is computing {tmp_path / name}; retry when it has finished" in result.output
+    assert not list(tmp_path.iterdir())
 
 
 def test_several_networks_are_attacked_together_each_with_its_weights(nvtiny, output, tmp_path):
