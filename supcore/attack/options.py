@@ -19,7 +19,7 @@ Norm = Literal["linf", "l2"]
 # Why a continued attack has ended: its error exceeds `DECIDED_ERROR`, has stopped growing, or was growing at the limit.
 Convergence = Literal["decided", "converged", "growing"]
 
-DECIDED_ERROR = 50.0  # a network with a higher D1, in percent, is broken, and a longer attack changes no conclusion
+DECIDED_ERROR = 50.0  # a network with a higher D1, in percent, is broken, so its attack takes only one long round
 # The limit on the steps that continue an attack. It counts steps instead of seconds, so that results are repeatable.
 MOST_FURTHER_STEPS = 18_500
 FIRST_ROUND = 64  # the steps of the first long round of `multistart`, which is also all that a decided error receives
