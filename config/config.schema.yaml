@@ -338,7 +338,7 @@ properties:
         type: boolean
         default: false
       checkpoint_every:
-        description: Steps between checkpoints and validations.
+        description: Steps between checkpoints and validations. `multistart` validates only after each round.
         $ref: "#/$defs/count"
         default: 500
       selection:

@@ -108,6 +108,7 @@ class SupOptions:
             its error has stopped growing.
         seed: the seed of the order of the pairs, their crops and the target noise.
         checkpoint_every: the number of steps between validations. Each one adds a history row and saves a checkpoint.
+            ``multistart`` validates after each round, and only saves at this interval.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
             steps after the end of the run, the last SUP is kept.
         selection: ``last`` keeps the SUP of the last step. ``best`` keeps the SUP with the highest validation D1 (as in

@@ -87,7 +87,7 @@ def test_it_makes_the_table_from_the_authors_files_and_completes_it_after_a_fail
     )
     assert set(rows["n_images"]) == {2}
     history = pd.read_csv(tmp_path / "results/sups/ours/own/tile16_eps0.02/seed0/history.csv")
-    assert history[["step", "round", "start"]].to_numpy().tolist() == [[1, 1, 1], [2, 1, 1]]
+    assert history[["step", "round", "start"]].to_numpy().tolist() == [[2, 1, 1]]
     for name in ("tables/transfer.tex", "tables/transfer.md", "index.html", "leaderboard.html"):
         text = re.sub(r'src="data:[^"]*"', "", (tmp_path / "results" / name).read_text())
         assert "ours" in text

@@ -103,7 +103,7 @@ def test_stripes_are_searched_on_crops_and_resume_only_with_their_size(make_pair
         sup = StereoPerturbation((16, 16), (32, 64), 0.02)
         search = search_stripes([network], sup, pairs, 4, checkpoint=tmp_path / "work", crop_size=crop_size)
         judged = [(32, 64)] * (len(pairs) + 3)  # the matcher itself on clean pairs, and whether it repeats one
-        assert network.shapes == judged + [crop_size] * (len(pairs) + search["predictions"])
+        assert network.shapes == judged + [crop_size] * search["predictions"]
 
 
 def test_a_network_with_a_fixed_size_gets_whole_pairs(make_pairs, images, tmp_path):

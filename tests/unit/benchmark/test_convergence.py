@@ -143,17 +143,29 @@ def test_a_shipped_proof_of_these_weights_is_evaluated_at_each_epsilon(belongs_b
     assert [point["worst"] for point in attacked(monkeypatch, 0, Sensitive())["curve"]] == [0, error, error]
 
 
-@pytest.mark.parametrize("made_on", ["other weights", "these weights"])
-def test_the_strongest_of_the_pool_is_continued(made_on, monkeypatch, tmp_path):
+def test_the_strongest_of_the_pool_is_continued_and_ranked(monkeypatch, tmp_path):
     partial_key = KEY.left.clone()
     partial_key[:, 4:8] = 0
-    header = {"weights_hash": weights_hash(Defended()) if made_on == "these weights" else "other", "seen_pairs": ["a"]}
+    header = {"weights_hash": "other", "seen_pairs": ["a"]}
     StereoPerturbation.from_tiles(partial_key, KEY.right, SIZE, 0.02).save(tmp_path / "key.safetensors", header)
-    row = attacked(monkeypatch, 128, Defended(), pool=[tmp_path / "key.safetensors"], proofs=tmp_path / "proofs")
+    row = attacked(monkeypatch, 128, pool=[tmp_path / "key.safetensors"], proofs=tmp_path / "proofs")
     assert row["worst_attack"] == "pool: key, continued"
-    assert row["worst"] > max(row["found"], 100 * 4 / 16)
-    assert (row["worst_as_newcomer"] == row["worst"]) == (made_on == "other weights")
+    assert row["worst_as_newcomer"] == row["worst"] > max(row["found"], 100 * 4 / 16)
     assert "a" in pool.read_entry(tmp_path / "proofs" / row["proofs"][0]["file"]).header["seen_pairs"]
+
+
+def test_a_stronger_proof_of_the_same_weights_is_continued_but_not_ranked(monkeypatch, tmp_path):
+    class Locked(Defended):
+        def estimate(self, left, right, **options):  # two more rows are wrong under KEY, which no gradient reveals
+            change = left - left.mean(dim=(1, 2, 3), keepdim=True)
+            is_open = (change * KEY.left)[:, :, 8:].mean(dim=(1, 2, 3), keepdim=True) > 0.8 * 0.02**2
+            rows = (torch.arange(SIZE[0]) >= 14).view(-1, 1)
+            return [disparity + 9 * is_open * rows for disparity in super().estimate(left, right)]
+
+    KEY.save(tmp_path / "key.safetensors", {"weights_hash": weights_hash(Locked())})
+    row = attacked(monkeypatch, 64, Locked(), pool=[tmp_path / "key.safetensors"])
+    assert row["ascent"]["steps"] == 1 + 2 * 64
+    assert row["worst_as_newcomer"] < row["worst"] == 50
 
 
 def test_the_worst_error_is_never_below_the_clean_one(monkeypatch, tmp_path):
