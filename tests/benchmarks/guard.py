@@ -3,13 +3,15 @@
     python -m tests.benchmarks.guard clean anynet rtstereonet nvresnet2d psmnet raft_small
     python -m tests.benchmarks.guard time anynet
     python -m tests.benchmarks.guard limits anynet
-    python -m tests.benchmarks.guard drift anynet rtstereonet    # likewise: state, stored_sups, aimed and export
+    python -m tests.benchmarks.guard drift anynet rtstereonet    # likewise: converged, state, stored_sups, aimed and export
 
 `--data` contains kitti2015/, driving_stereo/, eth3d/ and middeval3/. Each run replaces its rows.
 
 - ``clean``: D1 on the 25 test frames of the experiment `compare`, on changed copies of them, and on three other sets.
 - ``time``: the CPU time of a prediction at 256 x 640 on one thread.
 - ``limits``: D1 under attacks where the guard protects least: on smooth roads, in dim light, and on single pairs.
+- ``converged``: D1 under the attack of the experiment `guard` with each of `--seeds`, whose SUP is saved too. It needs
+  attack_pairs.csv in `--data`, and resumes after an interruption.
 - ``drift``: D1 on the test frames if the right camera has an offset or a roll.
 - ``state``: how well the confidence ranks wrong pixels, and how often each alarm rings, without and with faults.
 - ``stored_sups``: the same, and D1, under each SUP of the experiment `guard`.
@@ -30,15 +32,17 @@ import torch
 
 from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, export_guarded, guard, load_pretrained, make_sup
-from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack
+from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, SupOptions, optimize_sup
+from supcore.benchmark.runner import weights_hash
 from supcore.corruptions import rig
 from supcore.data import StereoDataset
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
 from supcore.metrics import d1_error
 from supcore.networks.guard import alignment
+from supcore.training import validate
 from supcore.workflow.jobs.malloc_settings import keep_freed_memory
-from tests.benchmarks.converged_attacks import EPSILON, TILE, read_pairs
+from tests.benchmarks.converged_attacks import EPSILON, SIZE, TILE, read_pairs
 from tests.engines import engines
 
 FOLDER = STORED / "guard"
@@ -146,6 +150,24 @@ def limits(name, network, arguments):
     for case, (error, set_name) in (cases | {"single pairs": (under_own_attacks, "KITTI")}).items():
         unguarded, guarded = (error(each, set_name, arguments.data) for each in (network.main, network))
         yield {"network": name, "case": case, "unguarded": unguarded, "guarded": guarded}
+
+
+def converged(name, network, arguments):
+    accelerate(network)
+    labeled, test = read_pairs(arguments.data / "kitti2015", [])
+    rows = index_pairs("pairs", arguments.data, ":", csv="attack_pairs.csv").rows
+    training = StereoDataset([StereoSample(**row) for row in rows], SIZE, keep_in_memory=True)
+    validation = StereoDataset(labeled.samples[-4:], SIZE, keep_in_memory=True)
+    for seed in arguments.seeds:
+        sup = StereoPerturbation(TILE, SIZE, EPSILON)
+        file = arguments.output / f"{name}_guarded_seed{seed}.safetensors"
+        options = SupOptions(seed=seed, crop_size=(256, 320))
+        header = optimize_sup(network, sup, training, validation, options, checkpoint=file.with_suffix(".pt")).header
+        sup.save(file, {"network": name, "weights_hash": weights_hash(network), "seed": seed})
+        file.with_suffix(".pt").unlink()
+        errors = [validate(network, pairs, perturbation=sup)["d1"] for pairs in (validation, test)]
+        row = {"network": name, "case": f"seed {seed}", "validation": errors[0], "guarded": errors[1]}
+        yield row | {"convergence": header["convergence"], "steps": header["effort"]["steps"], "start": header["start"]}
 
 
 def warped(view, fault, *magnitude):
@@ -291,7 +313,7 @@ def export(name, network, arguments):
 
 
 MEASUREMENTS = {"clean": clean, "time": timed, "limits": limits}
-MEASUREMENTS |= {each.__name__: each for each in (drift, state, stored_sups, aimed, export)}
+MEASUREMENTS |= {each.__name__: each for each in (converged, drift, state, stored_sups, aimed, export)}
 
 
 def store(row, file):
@@ -306,6 +328,7 @@ if __name__ == "__main__":
     parser.add_argument("networks", choices=PRETRAINED, nargs="+")
     parser.add_argument("--data", type=Path, default="data/real_frames")
     parser.add_argument("--sets", choices=SETS, nargs="+", default=SETS)
+    parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
     parser.add_argument("--output", type=Path, default=FOLDER)
     arguments = parser.parse_args()
     torch.set_num_threads(1)

@@ -18,13 +18,13 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import own_loss
 from supcore.attack.options import SupOptions, step_settings
-from supcore.attack.sup.starts import EITHER, Start, confined, fitted, within_band
+from supcore.attack.sup.starts import EITHER, Start, fitted, within_band
 from supcore.attack.sup.step_rules import SpectralRule, emphasize_waves, mean_over_tiles
 from supcore.attack.sup.universal import nearness
 from supcore.data.dataset import StereoPair
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork, StereoOutput
-from supcore.networks.guard.network import trained_part, unguarded
+from supcore.networks.guard.network import GuardedOutput, trained_part, unguarded
 from supcore.networks.passes import Passes
 from supcore.networks.passes.batch_size import Batches
 from supcore.perturbation import clamp_unit
@@ -39,6 +39,7 @@ _SATURATED = 12.0  # beyond this margin in px, the sigmoid would only produce de
 # The weight of the objective of `spectral` next to the smooth D1 in a short step. Without this term, SUPs with a small
 # epsilon converge slowly. A larger weight, such as 0.25, weakens the SUPs for RAFT small.
 _WEIGHT_OF_SPECTRAL_LOSS = 0.1
+_WEIGHT_OF_MARGIN = 0.5  # of a guard's negative margin next to the smooth D1; 0.2 and 1 work about as well
 
 
 def smooth_errors(disparity: Tensor, reference: Tensor, side: int = EITHER) -> Tensor:
@@ -128,8 +129,7 @@ class ErrorAscent:
         left = torch.cat([move.left for move in moves])
         right = torch.cat([move.right for move in moves])
         count = len(moves[0].left)
-        tiles = [confined(move.start.tiles, move.start.rows) for move in moves]
-        changes = torch.stack([fitted(each, left.shape[2:]) for each in tiles], dim=1)
+        changes = torch.stack([fitted(move.start.tiles, left.shape[2:]) for move in moves], dim=1)
         changes = changes.repeat_interleave(count, dim=1)
         generator = torch.Generator().manual_seed(moves[0].seed)
         needs_all_maps = self._is_targeted and moves[0].length is None
@@ -163,6 +163,8 @@ class ErrorAscent:
             counts = valid_pixels(reference) & (reference <= columns)
             known = torch.where(counts, reference, 0)
             errors = output.smooth_error(partial(smooth_errors, reference=known, side=move.start.side))
+            if move.start.evades_check and isinstance(output, GuardedOutput):
+                errors = errors + _WEIGHT_OF_MARGIN * output.margin.clamp(max=0)
             return (errors * counts).sum() / counts.sum().clamp(min=1)
 
         # The smooth D1 has almost no gradient while the errors are small. The other objective keeps moving pixels that
@@ -186,12 +188,11 @@ class ErrorAscent:
             change = _with_unit_mean(emphasize_waves(start.velocity))
         else:
             change = change_along(start.velocity)
-        change = move.length * move.epsilon * confined(change, start.rows)
-        start.tiles = (start.tiles + change).clamp(-move.epsilon, move.epsilon)
+        start.tiles = (start.tiles + move.length * move.epsilon * change).clamp(-move.epsilon, move.epsilon)
 
 
 def _part_of(move: Move) -> str | None:
-    return move.start.part if move.is_first or move.start.rows else None
+    return move.start.part if move.is_first else None
 
 
 def _spectral(move: Move) -> SpectralRule:

@@ -46,12 +46,10 @@ from supcore.attack.sup.starts import (
     VARIATIONS,
     Start,
     band_starts,
-    confined,
     fitted,
     given_start,
     stripe_start,
     variation_of,
-    windows,
     zero_starts,
 )
 from supcore.attack.sup.validation import SupValidator
@@ -78,7 +76,6 @@ CHECKPOINT_EVERY = 64  # steps; a step of all starts in one batch counts once
 # On a GPU, the long rounds have this many times the crops per step, and this many copies of each start from zero.
 GPU_BATCH = 4
 GPU_COPIES = 2
-_WINDOW_PAIRS = 12  # the number of training pairs on which a start selects its window
 _CACHED_BYTES = 2**28  # for the crops of the short rounds and their clean predictions, which all starts share
 
 Scope = Literal["all", "long rounds", "candidate"]
@@ -320,7 +317,9 @@ class Multistart:
             self._begin_long_rounds(is_decided, validation)
 
         while True:
-            members, length = self._next_long_round()
+            errors = {number: start.errors for number, start in enumerate(self._starts, 1) if start.errors is not None}
+            slow = {number for number in errors if self._starts[number - 1].evades_check}
+            members, length = schedule.next_round(errors, len(training), state["long"]["batch"], slow)
             if state["round"] is None:
                 room = options.continued_steps + sum(map(math.prod, self._rounds.values())) - state["steps"]
                 has_begun = any(start.errors for start in self._starts)
@@ -334,20 +333,6 @@ class Multistart:
             for passes in map(Passes.of, self._networks):
                 passes.expect(length)
             self._take_round(state["round"] or {"members": members, "length": length, "steps": 0})
-
-    def _next_long_round(self) -> tuple[list[int], int]:
-        """Return the starts of the next long round, and its length. No start remains after convergence."""
-        # A window reaches its error within two rounds, whereas other starts grow slowly, so they compete separately.
-        fields: dict[bool, dict[int, list[float]]] = {False: {}, True: {}}
-        for number, start in enumerate(self._starts, start=1):
-            if start.errors is not None:
-                fields[start.rows is not None][number] = start.errors
-        by_length: dict[int, list[int]] = {}
-        for errors in fields.values():
-            members, length = schedule.next_round(errors, len(self._pairs), self._state["long"]["batch"])
-            by_length.setdefault(length, []).extend(members)
-        length = min(filter(None, by_length), default=0)
-        return by_length[length], length
 
     def _begin_long_rounds(self, is_decided: bool, validation: Pairs) -> None:
         """Add the starts of the long rounds, and choose their crops."""
@@ -367,7 +352,7 @@ class Multistart:
             if is_decided:
                 self._end_round(self._add([stripes]), length=0)
             else:
-                from_zero = zero_starts(self._sup.size, self._sup.image_size[0], self._is_guarded)
+                from_zero = zero_starts(self._sup.size, self._is_guarded)
                 streams = range(GPU_COPIES if is_gpu else 1)
                 new = [stripes, *(replace(start, stream=stream) for stream, start in product(streams, from_zero))]
 
@@ -446,9 +431,7 @@ class Multistart:
                 continue
             # Rounding strengthens tiles, and allows one-bit storage. It can also expose them to a guard's check.
             rounded = torch.where(start.tiles > 0, epsilon, -epsilon)
-            if start.rows is not None:
-                start.rows = self._strongest_window(rounded, windows(start))
-            variants.append([confined(tiles, start.rows) for tiles in (rounded, start.tiles)[: 1 + self._is_guarded]])
+            variants.append([rounded, start.tiles] if self._is_guarded else [rounded])
             start.velocity = None
         results = iter(self._validated([tiles for of_start in variants for tiles in of_start]))
 
@@ -466,15 +449,6 @@ class Multistart:
             if start.score > state["best"]["score"]:
                 state["best"] = {"score": start.score, "step": state["steps"], "tiles": tiles, "start": number}
             self._keep_snapshots(state["steps"])
-
-    def _strongest_window(self, tiles: Tensor, choices: Sequence[tuple[int, int]]) -> tuple[int, int]:
-        """Select a window on training pairs. Among so many choices, one would fit the validation pairs by chance."""
-        pairs = [self._pairs.padded(index) for index in evenly_spaced(self._pairs.most_reliable, _WINDOW_PAIRS)]
-        on_device = upload(tiles, self._device)
-        with forked_random_state(self._device, derived_seed(self._options.seed, "window")):
-            judge = SupValidator(self._networks, pairs, None, self._options.batch)
-            results = judge.of_all([partial(_perturbed, confined(on_device, rows)) for rows in choices])
-        return max(zip(choices, results, strict=True), key=lambda each: each[1][judge.score_column])[0]
 
     def _keep_snapshots(self, step: int) -> None:
         """Keep the strongest tiles so far for every requested step up to this one."""

@@ -60,11 +60,11 @@ class ReferencePairs:
     def draw(self, generator: torch.Generator) -> tuple[Tensor, Tensor, Tensor]:
         """Return a random item. Pairs with ground truth are favored, because they reveal the network's own errors."""
         kind, place = torch.rand(2, generator=generator, device="cpu").tolist()
-        indices = self.most_reliable if kind < _TRUTH_SHARE else range(len(self))
+        indices = self._most_reliable if kind < _TRUTH_SHARE else range(len(self))
         return self[indices[int(place * len(indices))]]
 
     @cached_property
-    def most_reliable(self) -> Sequence[int]:
+    def _most_reliable(self) -> Sequence[int]:
         """The indices of the pairs with ground truth, or of all pairs if none has it."""
         return _with_truth(self._pairs, range(len(self))) or range(len(self))
 

@@ -3,16 +3,13 @@
 Frequencies are counted in periods per 64 px, so that a band selects the same waves for every tile size.
 """
 
-import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import product
 from typing import Literal
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.screening import SearchContext
@@ -32,9 +29,6 @@ _WEIGHT_OF_GIVEN_TILES = 4.0
 _WEIGHT_OF_VARIATION = 2.0
 _PERIODS = range(32, 129)  # the widths in px to which tiles of the image's width are reduced
 _MOST_MISMATCH = 0.25  # between the repetitions, relative to the mean absolute value
-_ROW_UNITS = 64  # the edges of a window lie on a grid of this many rows
-_WINDOW_HEIGHTS = (8, 10, 12, 14)  # in units of this grid, like the next value
-_WINDOW_STRIDE = 4
 
 
 @dataclass
@@ -48,10 +42,9 @@ class Start:
         root: the number of the start that this start derives from, or its own number.
         side: the sign of the errors that it seeks in the long rounds.
         band: the lowest and the highest horizontal frequency in its first round; None is unrestricted.
-        rows: the first and the end row of its window, outside of which the tiles are not applied. Every round selects
-            the window anew. None has no window.
-        part: the part of a guarded network that it attacks in its first round, or in all rounds if it has a window.
-            None is the whole network.
+        part: the part of a guarded network that its first round attacks; None is the whole network.
+        evades_check: whether it also seeks that a guard keeps the main network's disparities. Once they are replaced,
+            the errors alone give no gradient that leads back.
         favors_waves: whether its long steps emphasize the dominant frequencies. This strengthens attacks on undefended
             networks, whereas defended networks yield to patterns that are no waves.
         stream: distinguishes the crops of starts that would otherwise be equal.
@@ -66,8 +59,8 @@ class Start:
     root: int = 0
     side: int = EITHER
     band: tuple[int, int] | None = None
-    rows: tuple[int, int] | None = None
     part: Literal["main", "fallback"] | None = None
+    evades_check: bool = False
     favors_waves: bool = False
     stream: int = 0
     score: float = -1.0
@@ -100,48 +93,18 @@ def variation_of(parent: Start, number: int, index: int, epsilon: float) -> Star
     return replace(parent, origin=f"start {number} {name}", tiles=tiles, velocity=velocity, stream=0, score=-1.0)
 
 
-def zero_starts(size: tuple[int, int], image_height: int, is_guarded: bool) -> list[Start]:
+def zero_starts(size: tuple[int, int], is_guarded: bool) -> list[Start]:
     """Return zero tiles of (h, w) for the long rounds, since an ascent stays with its first choice of direction.
 
     The check of a guard hides each of its networks at many pixels, so further starts first attack only one of them.
-    It also trusts the main network where few pixels are disputed, so a window of rows can be stronger than all rows.
     """
     zero = torch.zeros(2, 3, *size)
     starts = [Start("nearer", zero, side=NEARER), Start("farther", zero, side=FARTHER)]
     if not is_guarded:
         return starts
-    starts.append(Start("fallback, nearer", zero, side=NEARER, part="fallback"))
-    starts.append(Start("fallback, farther", zero, side=FARTHER, part="fallback"))
-    rows = (0, size[0]) if size[0] >= image_height else None
-    starts.append(Start("main network, nearer", zero, side=NEARER, rows=rows, part="main"))
-    starts.append(Start("main network, farther", zero, side=FARTHER, rows=rows, part="main"))
-    return starts
-
-
-def windows(start: Start) -> list[tuple[int, int]]:
-    """Return the windows among which a start selects after a round: at first a grid, and then those near its own.
-
-    Examples:
-        >>> windows(Start("", torch.zeros(2, 3, 256, 64), rows=(100, 140), errors=[9.0]))[:4]
-        [(100, 140), (100, 136), (100, 144), (96, 140)]
-    """
-    assert start.rows is not None
-    height = start.tiles.shape[2]
-    unit = math.ceil(height / _ROW_UNITS)
-    top, bottom = start.rows
-    edges = [(top + up, bottom + down) for up, down in product((0, -unit, unit), repeat=2)]
-    if not start.errors:
-        grid = product(range(0, _ROW_UNITS, _WINDOW_STRIDE), _WINDOW_HEIGHTS)
-        edges = [start.rows, *((unit * first, unit * (first + rows)) for first, rows in grid)]
-    return [(top, bottom) for top, bottom in edges if 0 <= top < bottom <= height]
-
-
-def confined(tiles: Tensor, rows: tuple[int, int] | None) -> Tensor:
-    """Set 2×3×h×w tiles to zero outside a window of rows."""
-    if rows is None:
-        return tiles
-    top, bottom = rows
-    return F.pad(tiles[:, :, top:bottom], (0, 0, top, tiles.shape[2] - bottom))
+    starts.append(Start("fallback, nearer", zero, side=NEARER, part="fallback", evades_check=True))
+    starts.append(Start("fallback, farther", zero, side=FARTHER, part="fallback", evades_check=True))
+    return [*starts, Start("main network", zero, side=NEARER, part="main")]
 
 
 def stripe_start(scenes: SearchContext, size: tuple[int, int], generator: np.random.Generator) -> Start:

@@ -255,11 +255,11 @@ def test_the_continued_attack_also_starts_from_attacks_on_each_network():
     for part in guarded.children():
         part.register_forward_hook(lambda part, *_: calls.update([part] * torch.is_grad_enabled()))
     sup = StereoPerturbation((8, 8), (8, 32), 0.0001)
-    options, given = SupOptions(continued_steps=9 * FIRST_ROUND), {"zero": torch.zeros(2, 3, 8, 8)}
+    options, given = SupOptions(continued_steps=8 * FIRST_ROUND), {"zero": torch.zeros(2, 3, 8, 8)}
     state = {}
     Multistart([guarded], sup, pairs, pairs, options, state, candidates=given.copy, scope="long rounds").run()
-    assert calls == {guarded.main: 7 * FIRST_ROUND, guarded.fallback: 7 * FIRST_ROUND}
-    assert [start["part"] for start in state["starts"] if start["rows"]] == ["main", "main"]
+    assert calls == {guarded.main: 6 * FIRST_ROUND, guarded.fallback: 7 * FIRST_ROUND}
+    assert [start["part"] for start in state["starts"] if start["evades_check"]] == ["fallback", "fallback"]
 
 
 def test_only_a_guard_is_searched_with_soft_stripes():
