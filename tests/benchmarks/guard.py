@@ -3,7 +3,7 @@
     python -m tests.benchmarks.guard clean anynet rtstereonet nvresnet2d psmnet raft_small
     python -m tests.benchmarks.guard time anynet
     python -m tests.benchmarks.guard limits anynet
-    python -m tests.benchmarks.guard drift anynet rtstereonet    # likewise: converged, state, stored_sups, aimed and export
+    python -m tests.benchmarks.guard drift anynet rtstereonet    # likewise the other measurements
 
 `--data` contains kitti2015/, driving_stereo/, eth3d/ and middeval3/. Each run replaces its rows.
 
