@@ -36,3 +36,4 @@ dependencies:
       - onnxruntime>=1.32
       - onnx>=1.24
       - onnx2pytorch>=0.6
+      - onnxscript>=0.7

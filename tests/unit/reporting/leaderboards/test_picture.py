@@ -22,7 +22,7 @@ def test_a_guarded_row_says_so_and_leaves_the_name_of_the_unguarded_one_alone():
 
 def test_a_bar_goes_from_the_clean_error_along_the_curve_and_a_defense_stands_under_its_original():
     (axes,) = bars_from_clean_to_worst([*ROWS, TUNED]).axes
-    names = [label.get_text() for label in axes.get_yticklabels()]
+    names = [label.get_text().removesuffix(" †") for label in axes.get_yticklabels()]
     place = names.index("AnyNet")
     assert names[place + 1 : place + 3] == ["↳ defended_kitti", "↳ guarded"]
     parts = [bar.get_bbox() for bar in axes.patches if round(bar.get_center()[1]) == place]
