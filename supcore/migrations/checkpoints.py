@@ -4,6 +4,8 @@ from typing import Any
 
 Job = dict[str, Any]
 
+# The keys under which recipes, and the jobs in checkpoints, contain the settings of removed fine-tuning methods.
+REMOVED_METHODS = ("universal", "stripes")
 _MULTISTART_STEPS = 144  # the default that the command and the workflow recorded up to 0.13.0
 
 
@@ -55,6 +57,11 @@ def strongest_tiles(state: dict[str, Any]) -> Any:
     continued = state.get("continuation", {}).get("progress", {})
     epsilon = state["job"]["epsilon"]  # the screening may exceed it
     return continued.get("best", state["best"]).get("tiles", state["tiles"]).clamp(-epsilon, epsilon)
+
+
+def is_attack(job: Job) -> bool:
+    """Return whether a job is an attack. Its keys can equal those of a training, but only it has several networks."""
+    return "networks" in job
 
 
 def is_mutating_search(stored: Job) -> bool:

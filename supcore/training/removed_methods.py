@@ -9,9 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
+from supcore.migrations.checkpoints import REMOVED_METHODS, is_attack
 
-# The keys under which recipes, and the jobs in checkpoints, contain the settings of these methods.
-REMOVED_METHODS = ("universal", "stripes")
 LAST_RELEASE = "supcore 0.13.0"
 
 
@@ -35,6 +34,11 @@ def protect_checkpoint(checkpoint: str | Path, job_keys: Collection[str] = ()) -
         SupError: a removed method wrote the checkpoint.
     """
     stored_job = unfinished_job(checkpoint)
+    if is_attack(stored_job):
+        from supcore.attack.sup.optimization_state import refuse_removed_method
+
+        refuse_removed_method(checkpoint)
+        return
     for method in REMOVED_METHODS:
         if method in stored_job and method not in job_keys:
             raise SupError(

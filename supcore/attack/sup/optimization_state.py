@@ -11,7 +11,7 @@ from torch import Tensor
 from supcore.attack.options import REMOVED_OPTIMIZERS, SupOptions, step_settings
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.errors import SupError
-from supcore.migrations.checkpoints import is_mutating_search
+from supcore.migrations.checkpoints import REMOVED_METHODS, is_attack, is_mutating_search
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint, unfinished_job
 
@@ -117,6 +117,11 @@ def refuse_removed_method(checkpoint: str | Path) -> None:
         method, release = "second_start", "0.13.0"
     if is_mutating_search(job):
         method, release = "the former stripe search", "0.14.0"
+    if not is_attack(job) and any(name in job for name in REMOVED_METHODS):
+        raise SupError(
+            f"{checkpoint}: unfinished training with a removed method; finish it with supcore 0.13.0, or choose "
+            "another output"
+        )
     if release is not None:
         raise SupError(
             f"{checkpoint}: unfinished optimization with {method}; finish it with supcore {release}, or move this "

@@ -13,9 +13,9 @@ from click.core import ParameterSource
 from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.data.encodings import range_text
 from supcore.errors import SupError
+from supcore.migrations.checkpoints import REMOVED_METHODS
 from supcore.networks.spec.origin_and_options import origin_of
 from supcore.training.defaults import METHOD
-from supcore.training.removed_methods import REMOVED_METHODS
 from supcore.utils.files import read_json, sha256
 
 if TYPE_CHECKING:

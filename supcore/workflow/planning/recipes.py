@@ -4,7 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from supcore.errors import SupError, sanitized
-from supcore.training.removed_methods import LAST_RELEASE, REMOVED_METHODS
+from supcore.migrations.checkpoints import REMOVED_METHODS
+from supcore.training.removed_methods import LAST_RELEASE
 
 # Maps each kind of weights that a recipe produces to the configuration section that contains these recipes.
 SECTIONS = {"train": "training", "finetune": "finetuning"}

@@ -7,6 +7,7 @@ import pytest
 import torch
 
 from supcore import defend, load_pretrained
+from supcore.attack.sup.optimization_state import refuse_removed_method
 from supcore.cli.common.reproduction_commands import training_command
 from supcore.data import StereoDataset, find_pairs
 from supcore.data.augmentation import AugmentationOptions
@@ -15,8 +16,10 @@ from supcore.networks import load_weights, save_weights
 from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.training.finetuning import Finetuning
+from supcore.training.removed_methods import protect_checkpoint
 from supcore.utils.files import sha256
 from supcore.utils.files.tensors import read_tensors
+from supcore.utils.runtime.resume import save_checkpoint
 from tests.toy_network import build_toy
 from tests.unit.cli.command import DEMO, PAIRS, STREETS, TOY, refused, supcore
 
@@ -102,3 +105,22 @@ def test_the_same_holds_for_weights_of_the_workflow(method, is_given, tmp_path):
     provenance = {"artifacts": {"weights": {"sha256": sha256(file)}}, "settings": {"params": params}}
     file.with_suffix(".json").write_text(json.dumps(provenance))
     assert (training_command(build_toy(), str(file)) is not None) == is_given
+
+
+@pytest.mark.parametrize("check", [protect_checkpoint, refuse_removed_method])
+@pytest.mark.parametrize(
+    ("job", "message"),
+    [
+        ({"networks": [], "stripes": 0, "race": 400}, None),
+        ({"network": {}, "alternating": {}}, None),
+        ({"networks": [], "step_rule": "two_stage"}, "optimization with two_stage; finish it with supcore 0.14.0"),
+        ({"network": {}, "stripes": {}}, "removed method.*; finish it with supcore 0.13.0"),
+    ],
+)
+def test_only_the_checkpoint_of_a_removed_method_is_refused(check, job, message, tmp_path):
+    save_checkpoint(tmp_path / "work", {"job": job})
+    if message is None:
+        assert check(tmp_path / "work") is None
+        return
+    with pytest.raises(SupError, match=message):
+        check(tmp_path / "work")
