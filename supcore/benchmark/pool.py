@@ -31,7 +31,7 @@ FOLDERS = (
     "reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed0",
     "reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed1",
     "reference_results/guard/run/sups/psmnet_guarded_tall/teacher/tall64_eps0.02/seed0",
-    "reference_results/guard/version2",  # the converged SUPs against the present guard
+    "reference_results/guard/version2",  # the SUPs against the present guard
 )
 # The period and offset in pixels of horizontal stripes, which the benchmark's searches never try. Short periods are
 # listed with several offsets, because their effect can depend on the phase.
