@@ -9,4 +9,4 @@ FALLBACK_WEIGHTS = "resources/fallback/fallback.safetensors"
 FALLBACK_TERMS = "for non-commercial use only (CC BY-NC-SA 3.0), because it was trained on KITTI"
 INCLUDED = "included"  # the value of `--guard` that selects these weights
 # Part of the fingerprints of guarded networks. Increase it if a change of the check alters their disparities.
-VERSION = 2
+VERSION = 3

@@ -44,6 +44,9 @@ DISPUTE = 1.0
 BEND_REACH = 2
 MOST_BEND = 0.7
 FEW_FLAT = 0.05  # a region whose fraction of flat cells is far below this value has too little evidence for a dispute
+# For the same reason, the fallback replaces a surface that is not flat, such as foliage, only if the main network's
+# mismatch exceeds its own by this factor.
+CLEARLY_BETTER = 1.16
 
 # The fallback cannot find disparities beyond its range, so it does not replace them. An attack could hide there. They
 # are therefore refuted if the fallback matches the views better at this fraction of a region's pixels of that kind.
@@ -57,7 +60,7 @@ class Verdict(NamedTuple):
     """The N×1×H×W results of the check. All but ``confidence`` are margins.
 
     Attributes:
-        kept: whether the guard returns the main network's disparity, because it fits or its region is hardly disputed.
+        kept: whether the guard returns the main network's disparity, because nothing speaks clearly against it.
         confirmed: whether that disparity is kept, makes the views match, and is more likely right than wrong.
         evidence: whether the disparity of either network makes the views match.
         confidence: how likely the main network's disparity is right, in [0, 1].
@@ -106,9 +109,11 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor, search_ra
 
     # Count the disputes of each region.
     differs = _in_cells(soft_step((difference[:, :, ::2] - DISPUTE) / (2 * DISPUTE)))
-    is_flat = soft_step(torch.log(MOST_BEND / (_bend(_in_cells(fallback[:, :, ::2])) + 1e-3)))
+    flatness = torch.log(MOST_BEND / (_bend(_in_cells(fallback[:, :, ::2])) + 1e-3))
+    is_flat = soft_step(flatness)
     disputed = _box(soft_step(-fits) * differs * is_flat, *REGION) / (_box(is_flat, *REGION) + FEW_FLAT)
     kept = torch.maximum(fits, torch.log(MOST_DISPUTED / (disputed + 1e-4)) / 2)
+    kept = torch.maximum(kept, torch.minimum(-flatness, lead + math.log(CLEARLY_BETTER)))
     kept = _in_pixels(torch.maximum(kept, torch.minimum(is_nearer, is_unrefuted)), size)
     kept = kept.masked_fill(is_beyond & (kept <= 0), SOFTNESS)  # the cells miss the outlines of near objects
 
