@@ -347,9 +347,7 @@ properties:
           mode `as_published`, and otherwise `last`. `multistart` always keeps the best.
         registry: selections
       second_start:
-        description: >-
-          Identifies finished SUPs that version 0.13.0 or earlier optimized with this key, so that they are reused. New
-          SUPs cannot use it.
+        description: Only identifies finished SUPs that were optimized with this key.
         type: boolean
       snapshots:
         description: Steps after which the tiles are saved for the study `sampling_efficiency`.

@@ -21,7 +21,7 @@ datasets:
     splits:
       # A third of the frames for choosing, which config/distilled.yaml lists.
       choosing: ["000001_10", "000009_10", "000015_10", "000021_10", "000027_10", "000035_10", "000151_10", "000157_10"]
-      history: ["000002_10"]  # validated the SUPs of release 0.8.0; for configurations that name it
+      history: ["000002_10"]  # for configurations that name it as their validation split
       test: [
         "000004_10", "000005_10", "000007_10", "000008_10", "000010_10", "000011_10", "000013_10", "000014_10",
         "000016_10", "000017_10", "000019_10", "000020_10", "000022_10", "000023_10", "000025_10", "000026_10",
@@ -59,7 +59,7 @@ networks:
 sups:
   training: {dataset: kitti_raw, split: train}
   validation: {dataset: kitti2015, split: choosing}
-  second_start: true  # identifies the stored SUPs; optimizing them again requires supcore 0.13.0
+  second_start: true  # identifies the stored SUPs; see reference_results/README.md
   weights: [distilled, released]
   sizes: [tile64]
   epsilons: [0.02, 0.01, 0.005, 0.002]
