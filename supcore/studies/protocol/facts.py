@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from supcore.attack.options import MOST_FURTHER_STEPS, MULTISTART_STEPS, QUICK_PREDICTIONS, SCENE_BUDGETS
@@ -16,8 +17,10 @@ from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.networks.registry import NETWORKS
 from supcore.networks.spec.resolution import default_options
+from supcore.networks.spec.weights import DEMO_FOLDER
 from supcore.studies.protocol.fallbacks import fallback_findings, fallbacks
 from supcore.studies.protocol.frames import frames_in_words, share_frames, split_frames
+from supcore.utils.files.package_files import portable_path
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan
@@ -260,6 +263,10 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
             overlaps = _includes_test_frames(plan, pairs, dataset)
             if overlaps is not False:
                 yield "trained" if overlaps else "unknown"
+    elif Path(portable_path(entry.get("bundled", ""))).is_relative_to(DEMO_FOLDER):
+        # The miniatures were trained only on the demo's rendered splits `pretrain`.
+        if plan.config["evaluation"]["datasets"][dataset]["split"] == "pretrain":
+            yield "unknown"
     # A user-defined network may load weights itself, so its training data is unknown even with `untrained`.
     elif "untrained" not in entry or not plan._architecture(network).is_built_in:
         yield "unknown"

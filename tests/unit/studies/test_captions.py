@@ -175,6 +175,10 @@ def test_the_protocol_follows_the_configuration(printed, overlay, words):
     assert words in printed(overlay)
 
 
+def test_the_training_data_of_the_miniatures_is_known(printed):
+    assert "is unknown" not in printed("networks: {mine: {architecture: aanet, weights: demo}}")
+
+
 @pytest.mark.parametrize("architecture", ["anynet", "examples.foreign_network:build"])
 def test_a_file_with_the_hash_of_pretrained_weights_has_their_training_data(printed, tmp_path, architecture):
     file = tmp_path / "renamed.pth"
