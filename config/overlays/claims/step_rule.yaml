@@ -9,8 +9,8 @@ pathvars:
   benchmarks: benchmarks/claims/step_rule
 
 names:
-  rtstereonet_clip: RTStereoNet, the paper's rule
-  anynet_clip: AnyNet, the paper's rule
+  rtstereonet_clip: RTStereoNet, the paper's optimizer
+  anynet_clip: AnyNet, the paper's optimizer
 
 datasets: {eth3d: null, middeval3: null}
 
