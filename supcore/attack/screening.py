@@ -69,10 +69,10 @@ class SearchContext:
         self._as_evaluated = as_evaluated
         self._on_device: dict[int, SearchPair] = {}
 
-    def collages(self, generator: np.random.Generator, most_bands: int = MOST_BANDS) -> list[Mix]:
+    def collages(self, generator: np.random.Generator) -> list[Mix]:
         """Mix the pairs' horizontal bands into as many composite pairs. The first few of these cover all scenes."""
         count = len(self.pairs)
-        bands = min(max(1, self.size[0] // BAND_HEIGHT), most_bands)
+        bands = min(max(1, self.size[0] // BAND_HEIGHT), MOST_BANDS)
         offsets = math.ceil(count / bands) * np.arange(bands)
         order = generator.permutation(count)
         return [tuple(order[(first + offsets) % count].tolist()) for first in range(count)]

@@ -43,7 +43,7 @@ def zero_sup(tile: tuple[int, int], pairs: Sequence[StereoPair]) -> StereoPertur
     return StereoPerturbation((min(tile[0], height), min(tile[1], width)), (height, width), EPSILON)
 
 
-def apgd(network: StereoNetwork, is_random: bool, run: RunState | None = None, is_longer: bool = False) -> Perturb:
+def apgd(network: StereoNetwork, is_random: bool, run: RunState, is_longer: bool = False) -> Perturb:
     """Return a function that attacks each pair of a batch with Auto-PGD.
 
     Args:
@@ -52,7 +52,6 @@ def apgd(network: StereoNetwork, is_random: bool, run: RunState | None = None, i
         run: provides the seed, and caches finished results.
         is_longer: multiply the number of steps by :data:`LONGER`.
     """
-    run = run or RunState()
     options = replace(APGD, draws=DRAWS) if is_random else APGD
     if is_longer:
         options = replace(options, steps=LONGER * options.steps)
@@ -65,9 +64,8 @@ def apgd_work(is_random: bool) -> PassCost:
     return PassCost(predictions=1, gradients=(APGD.steps + 1) * (DRAWS if is_random else 1))
 
 
-def stripes(network: StereoNetwork, patterns: int = PATTERNS, run: RunState | None = None) -> Perturb:
+def stripes(network: StereoNetwork, patterns: int, run: RunState) -> Perturb:
     """Return a gradient-free attack that selects the strongest of ``patterns`` stripe patterns for each pair."""
-    run = run or RunState()
     attack = PerImageStripes(network, EPSILON, patterns, TILE, run.seed)
     return _for_each_pair("stripes", attack, run)
 

@@ -47,11 +47,7 @@ def clean_sample(network: StereoNetwork, pairs: Sequence[StereoPair]) -> str:
 
 
 def errors_under_single_attacks(
-    network: StereoNetwork,
-    pairs: Sequence[StereoPair],
-    has_gradient: bool,
-    is_random: bool,
-    run: RunState | None = None,
+    network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool, run: RunState
 ) -> pd.DataFrame:
     """Compute D1 in percent under the per-image attacks, with one row per pair and one column per attack.
 

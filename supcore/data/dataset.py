@@ -1,6 +1,5 @@
 """Read stereo pairs and their ground truth at the working size, from datasets or from a user's own files."""
 
-import logging
 import mmap
 import os
 from collections import Counter, deque
@@ -37,8 +36,6 @@ from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.device import upload
 from supcore.utils.validation.limits import LONGEST_SIDE, check_limit
 from supcore.utils.validation.plausibility import report_failed_checks
-
-logger = logging.getLogger(__name__)
 
 FARTHEST = 65535  # the 16-bit value of a depth beyond the range of the file, such as that of the sky
 

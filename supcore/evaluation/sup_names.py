@@ -19,11 +19,6 @@ class SupName(NamedTuple):
     epsilon: str
     seed: int
 
-    @property
-    def folder(self) -> str:
-        """The SUP's path, relative to the folder of its source network and weights."""
-        return f"{self.size}_eps{self.epsilon}/seed{self.seed}"
-
 
 def epsilon_text(epsilon: float) -> str:
     """Format epsilon as a decimal number with at most ten decimals, and without an exponent or trailing zeros."""

@@ -74,7 +74,6 @@ class Options:
         deletes_outputs: whether ``--delete-all-output`` is passed outside of a dry run.
         chosen_jobs: the rules and files passed to each option that selects jobs, such as ``forcerun``.
         ignores_settings: whether the command line, not a profile, passes ``--rerun-triggers`` without ``params``.
-        site_resources: the ``default-resources`` of ``--profile``, before the workflow's profile replaces them.
         reports: whether a report is requested.
     """
 
@@ -82,7 +81,6 @@ class Options:
     deletes_outputs: bool = False
     chosen_jobs: Mapping[str, set[str]] = field(default_factory=dict)
     ignores_settings: bool = False
-    site_resources: Mapping[str, Any] = field(default_factory=dict)
     reports: bool = False
     _site: Site = field(default_factory=Site, compare=False, repr=False)
     _starts_slurm_step: bool = field(default=False, compare=False, repr=False)
@@ -129,7 +127,6 @@ def read_options(arguments: Sequence[str]) -> Options:
     return replace(
         options_of(parsed),
         ignores_settings="PARAMS" not in {trigger.name for trigger in typed.rerun_triggers},
-        site_resources=dict((getattr(of_site, "default_resources", None) or {}).items()),
         _site=site,
         _starts_slurm_step=parsed.executor == "slurm-jobstep",
         _executor=parsed.executor,

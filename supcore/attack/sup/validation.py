@@ -38,11 +38,7 @@ class SupValidator:
 
     Attributes:
         has_ground_truth: whether any pixel of the pairs has ground truth.
-        has_target: whether the goal's disparity is positive at any pixel; False without a goal.
     """
-
-    has_ground_truth = False
-    has_target = False
 
     def __init__(
         self,
@@ -57,12 +53,9 @@ class SupValidator:
             size = batch if networks[0].device.type == "cpu" else None
             self.targets = [with_clean(Target(network, pairs, batch=size)) for network in networks]
         self.has_ground_truth = any(valid_pixels(pairs[index].disparity).any() for index in range(len(pairs)))
-        if goal is not None:
-            for target in self.targets:
-                goal_disparity = goal.disparity(torch.from_numpy(target.clean_predictions))
-                if valid_pixels(goal_disparity).any():
-                    self.has_target = True
-            if self.targets and not self.has_target:
+        if goal is not None and self.targets:
+            disparities = [goal.disparity(torch.from_numpy(target.clean_predictions)) for target in self.targets]
+            if not any(valid_pixels(disparity).any() for disparity in disparities):
                 raise SupError(
                     f"the target ({goal}) is not positive at any pixel; choose a target with larger disparities"
                 )

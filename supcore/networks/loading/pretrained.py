@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import os
 from dataclasses import replace
 from pathlib import Path
@@ -20,8 +19,6 @@ from supcore.utils.plain_numbers import to_builtin
 
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork  # imports PyTorch, which listing the weights does not need
-
-logger = logging.getLogger(__name__)
 
 
 def load_pretrained(

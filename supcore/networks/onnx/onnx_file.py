@@ -43,7 +43,6 @@ class OnnxFile:
     Attributes:
         sha256: the hash of the file, including any external data.
         inputs: the graph's inputs, in order.
-        output_names: the names of the graph's outputs.
         output_work: for each output, the number of nodes that it depends on.
         is_quantized: whether the graph computes with fewer than 32 bits.
 
@@ -66,7 +65,6 @@ class OnnxFile:
         self.sha256 = content_hash(path, model)
         weights = {tensor.name for tensor in model.graph.initializer}
         self.inputs = [_input(path, value) for value in model.graph.input if value.name not in weights]
-        self.output_names = [value.name for value in model.graph.output]
         self.output_work = _work_of_outputs(model.graph)
         has_halves = any(tensor.data_type == onnx.TensorProto.FLOAT16 for tensor in model.graph.initializer)
         self.is_quantized = has_halves or any("QuantizeLinear" in node.op_type for node in model.graph.node)

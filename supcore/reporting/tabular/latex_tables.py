@@ -16,9 +16,8 @@ from supcore.reporting.tabular.rows import Row, printed_rows
 if TYPE_CHECKING:
     from supcore.reporting.tabular.printed_tables import Matrix
 
-# Widths of one and of both columns on a page of CVPR, in pt.
+# The width of one column on a page of CVPR, in pt.
 COLUMN_WIDTH = 237
-PAGE_WIDTH = 497
 
 # The text area of a small page with one column, such as ECCV's, in pt.
 _TEXT_WIDTH = 347

@@ -4,13 +4,10 @@
 script to :class:`supcore.utils.cache.job.Work`, which reuses a current result or records the fingerprint of a new one.
 """
 
-import logging
 from typing import Any
 
 from supcore.utils.cache.job import Work
 from supcore.workflow.fingerprints.kinds import kind, result_of
-
-logger = logging.getLogger(__name__)
 
 
 class Making(Work):

@@ -32,7 +32,6 @@ def _cached_in_folder[Function: Callable[..., Any]](function: Function) -> Funct
     def call(*values: Any, **options: Any) -> Any:
         return cached(Path.cwd(), *values, **options)
 
-    vars(call)["cache_clear"] = cached.cache_clear
     return cast(Function, call)
 
 
