@@ -104,10 +104,6 @@ class SearchContext:
             return reference
         return repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
 
-    def error(self, tiles: Tensor, mix: Mix) -> float:
-        """Return the D1 of a composite pair under 2×3×h×w tiles, in percent; see ``with_margin``."""
-        return self.errors([(self.whole(tiles), mix)])[0]
-
     def whole(self, tiles: Tensor) -> Tensor:
         """Repeat 2×3×h×w tiles to the image size, and return them on the network's device: 2×3×H×W."""
         height, width = self.size

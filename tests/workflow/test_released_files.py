@@ -12,9 +12,9 @@ import pytest
 import torch
 import yaml
 
-from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.cli.main import main as supcore
 from supcore.data.manifest import read_manifest
+from supcore.evaluation.pair_hashes import pair_hash
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import sha256
 from supcore.utils.files.tensors import read_tensors, write_tensors
@@ -188,7 +188,9 @@ def test_the_tested_pairs_that_a_finished_sup_has_seen_are_counted(run, tmp_path
     workspace = run.copy(tmp_path / "copy")
     monkeypatch.chdir(workspace.folder)
     seen = read_manifest("results/manifests/synthetic_driving/test.csv")[1:2]
-    StereoPerturbation.load("psmnet_tile32_norm002.pth").save("seen.safetensors", searched_pairs_header(seen))
+    StereoPerturbation.load("psmnet_tile32_norm002.pth").save(
+        "seen.safetensors", {"seen_pairs": list(map(pair_hash, seen))}
+    )
     shutil.move("seen.safetensors", "psmnet_tile32_norm002.pth")
     refused = workspace.snakemake("results/tables/overlap.csv", config=run.config)
     assert refused.returncode != 0

@@ -37,11 +37,6 @@ def drawn_pairs(count: int, options: SupOptions) -> list[int]:
     return list(dict.fromkeys(chain.from_iterable(ordered_batches(count, options))))
 
 
-def searched_pairs_header(samples: Sequence[StereoSample]) -> dict[str, list[str]]:
-    """Return the header entry of a stripe SUP: the hashes of the pairs that the search used."""
-    return {HEADER: [pair_hash(sample) for sample in samples]}
-
-
 def tuning_header(network: nn.Module, samples: Sequence[StereoSample]) -> dict[str, list[str]]:
     """Return a weights file's header entry: hashes of up to 1000 pairs of this fine-tuning run, and of earlier runs."""
     hashes = [pair_hash(samples[index]) for index in evenly_spaced(range(len(samples)), MOST)]

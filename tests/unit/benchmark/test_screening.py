@@ -13,13 +13,13 @@ from supcore import StereoPerturbation
 from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
 from supcore.attack.stripe.texture_search import race_textures
-from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.benchmark import attacks, benchmark, fold_attacks, open_data, pool
 from supcore.benchmark.aggregation import constant_error
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.cli.attack import networks_header
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
+from supcore.evaluation.pair_hashes import pair_hash
 from supcore.metrics import bad_pixels, d1_error
 from supcore.perturbation.compact import Wave, packed, sum_of_waves
 from supcore.utils.files.tensors import read_tensors, write_tensors
@@ -118,13 +118,13 @@ def test_the_proofs_give_the_errors_of_the_row_and_keep_their_bounds(pairs, fini
         assert np.mean(errors, axis=0) == pytest.approx([point["worst"], point["worst_bad1"]], abs=0.02)
     assert 100 > row["worst"] >= row["found"] >= max(row["waves"], row["white_box"], row["found_blind"])
     seen = {tuple(read_tensors(file)[1]["seen_pairs"]) for file in folder.glob("Locked-*")}
-    hashes = searched_pairs_header(pairs.tested_samples)["seen_pairs"]
+    hashes = list(map(pair_hash, pairs.tested_samples))
     assert seen == {tuple(hashes[index] for index in fold) for fold in FOLDS}
 
 
 @pytest.mark.parametrize(("seen", "counts"), [([], [True, True]), ([3], [False, True]), ([0, 4], [False, False])])
 def test_a_stronger_file_corrects_the_folds_that_it_has_not_seen(seen, counts, pairs, finished, again, tmp_path):
-    KEY.save(tmp_path / "key.safetensors", searched_pairs_header([pairs.tested_samples[index] for index in seen]))
+    KEY.save(tmp_path / "key.safetensors", {"seen_pairs": [pair_hash(pairs.tested_samples[index]) for index in seen]})
     row = again(pool=[tmp_path])
     assert [(proof["attack"], proof["d1"]) == ("pool: key", 100) for proof in row["proofs"]] == counts
     assert row["found"] == finished[0]["found"]
@@ -159,7 +159,7 @@ def test_a_newcomer_faces_only_files_that_rule_out_its_weights(origin, counts, f
 def test_an_earlier_winner_of_the_same_weights_does_not_count_on_the_fold_that_it_has_seen(
     pairs, finished, again, tmp_path, monkeypatch
 ):
-    header = searched_pairs_header([pairs.tested_samples[3]]) | {"weights_hash": finished[0]["weights_hash"]}
+    header = {"seen_pairs": [pair_hash(pairs.tested_samples[3])], "weights_hash": finished[0]["weights_hash"]}
     KEY.save(tmp_path / "key.safetensors", header | {"attack": "white_box"})
     monkeypatch.setattr(pool, "FOLDERS", (*pool.FOLDERS, tmp_path))
     assert [proof["d1"] == 100 for proof in again()["proofs"]] == [False, True]
@@ -326,7 +326,7 @@ def test_sums_of_stripes_have_one_apparent_disparity_which_the_screening_improve
     context = SearchContext(Correlating(None), [flat_pair(10)], 0.02)
     best, *_ = race_textures(context, [Wave(0, 0.1, 0.7)], 1, np.random.default_rng(0))
     assert len({wave.across for wave in best}) == 3
-    assert context.error(sum_of_waves(best, context.size, 0.02), (0,)) > 95
+    assert context.errors([(context.whole(sum_of_waves(best, context.size, 0.02)), (0,))])[0] > 95
 
 
 def test_the_constant_map_is_one_for_all_pairs():

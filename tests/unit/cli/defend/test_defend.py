@@ -8,10 +8,10 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.data import read_disparity
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
+from supcore.evaluation.pair_hashes import pair_hash
 from supcore.networks import load_pretrained, save_weights
 from supcore.training.defense import reserved
 from supcore.utils.files.tensors import read_tensors
@@ -253,7 +253,7 @@ def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_pat
     supcore("defend", *TOY, *SHORT, *TRUTH, "--held-out", 0, "-o", made)
     names = ["street_0.png", "street_2.png"]
     samples = [StereoSample(STREETS / "left" / name, STREETS / "right" / name) for name in names]
-    assert read_tensors(made)[1]["seen_pairs"] == searched_pairs_header(samples)["seen_pairs"]
+    assert read_tensors(made)[1]["seen_pairs"] == list(map(pair_hash, samples))
 
 
 @pytest.mark.promise
