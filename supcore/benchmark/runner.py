@@ -60,8 +60,6 @@ from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, re
 
 CHECKED_PAIRS = 4
 
-Verdict = BenchmarkResult
-
 
 @cpu_as_default()
 def benchmark(
@@ -79,7 +77,7 @@ def benchmark(
     effort: float = 1.0,
     pool: Sequence[str | Path] = (),
     proofs: str | Path | None = None,
-) -> Verdict:
+) -> BenchmarkResult:
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
     Every network is tested with stripes and with a pool of the strongest known perturbations. A network with gradients
@@ -198,7 +196,7 @@ def benchmark(
 
     if proofs is not None:
         attacks.save_proofs(Path(proofs))
-    result["warnings"] = attacks.warnings(numbers)
+    result["warnings"] = checks.warnings_of(numbers)
     if chosen.are_of_a_video:
         remove_intervals(result)
     if failed_checks:
@@ -237,7 +235,7 @@ def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) ->
         raise SupError(f"pool {pool}: must be a list of files or folders; put it in brackets")
 
 
-def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> Verdict:
+def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> BenchmarkResult:
     """Return the result entries that describe the network. ``identity`` is the output of ``network_identity``."""
     options = identity["options"] if isinstance(identity["options"], dict) else {}
     description: BenchmarkResult = {

@@ -19,7 +19,6 @@ from supcore.benchmark.aggregation import (
     winners,
     winners_by_epsilon,
 )
-from supcore.benchmark.checks import warnings_of
 from supcore.benchmark.fold_attacks import Effort, FoldAttacks, takes_whole_pool
 from supcore.benchmark.folds import folds_of
 from supcore.benchmark.measurements import per_image_work
@@ -189,7 +188,3 @@ class UniversalAttacks:
         for chosen in reversed(winners_by_epsilon(self._contests).values()):
             entries += chosen.values()
         return entries
-
-    def warnings(self, numbers: Mapping[str, float]) -> list[str]:
-        """Return the warnings for failed checks, see :func:`~supcore.benchmark.checks.warnings_of`."""
-        return warnings_of(numbers)

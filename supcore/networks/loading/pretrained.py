@@ -82,18 +82,13 @@ def default_cache() -> Path:
 def weights_by_network() -> dict[str, list[str]]:
     """Return the names of the weights that :func:`load_pretrained` accepts for each network."""
     released = LazyRegistry().registry.weights
-    bundled = bundled_networks()
+    bundled = demo_networks()
     names: dict[str, list[str]] = {}
     for network in {**NETWORKS, **released}:
         names[network] = list(released.get(network, {}))
         if network in bundled:
             names[network].insert(0, DEMO)
     return names
-
-
-def bundled_networks() -> list[str]:
-    """Names of the networks with demo weights."""
-    return demo_networks()
 
 
 def verify_hash(weights: str | Path) -> None:

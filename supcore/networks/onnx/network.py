@@ -125,16 +125,12 @@ class OnnxNetwork(StereoNetwork):
     def _exact(self, left: Tensor, right: Tensor) -> Tensor:
         """Predict one pair's 1×1×H×W disparity map, in pixels, with ONNX Runtime."""
         tensors = self.feeding.tensors(self.file.inputs, left, right)
-        return self._disparity(self.file.run(tensors), left.shape[2:])
-
-    def _disparity(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Tensor:
-        """Convert the graph's outputs to a 1×1×H×W disparity map in pixels, for images of size (H, W)."""
-        return self.reading.disparity(outputs, size)
+        return self.reading.disparity(self.file.run(tensors), left.shape[2:])
 
     def _differentiable(self, graph: TorchGraph, left: Tensor, right: Tensor) -> Tensor:
         """Predict one pair's disparity map with the PyTorch graph, so that it is differentiable."""
         tensors = self.feeding.tensors(self.file.inputs, left, right)
-        smooth = self._disparity(graph(tensors), left.shape[2:])
+        smooth = self.reading.disparity(graph(tensors), left.shape[2:])
         if not self.file.is_quantized:
             return smooth
         # Straight-through estimator: use ONNX Runtime's values with the unquantized graph's gradient.
@@ -171,7 +167,7 @@ class OnnxNetwork(StereoNetwork):
             exact = self._exact(*views)
             try:
                 graph = TorchGraph(self.file, [tensor.shape for tensor in tensors], by_kernels=by_kernels)
-                smooth = self._disparity(graph(tensors), size)
+                smooth = self.reading.disparity(graph(tensors), size)
                 gradients = torch.autograd.grad(smooth.mean(), views)
             except NoGradientError:
                 raise
@@ -208,7 +204,7 @@ class OnnxNetwork(StereoNetwork):
             tensors = self.feeding.tensors(self.file.inputs, *views)
             try:
                 plain = TorchGraph(self.file, [tensor.shape for tensor in tensors])
-                disparity = self._disparity(plain(tensors), views[0].shape[2:])
+                disparity = self.reading.disparity(plain(tensors), views[0].shape[2:])
                 expected = torch.stack(torch.autograd.grad(disparity.mean(), views))
             except Exception as error:  # the retry without the kernels will report the cause
                 raise NoGradientError(sanitized(error, 200)) from error
@@ -219,7 +215,7 @@ class OnnxNetwork(StereoNetwork):
         """Report a failed plausibility check if no finite difference confirms the gradient. Tensors are 2×1×3×H×W."""
 
         def smooth(left: Tensor, right: Tensor) -> Tensor:
-            return self._disparity(graph(self.feeding.tensors(self.file.inputs, left, right)), left.shape[2:])
+            return self.reading.disparity(graph(self.feeding.tensors(self.file.inputs, left, right)), left.shape[2:])
 
         for step in SLOPE_STEPS:
             ratio = slope_ratio(smooth, views, gradient, gradient.sign(), step)

@@ -9,8 +9,6 @@ import re
 from collections.abc import Mapping, Set
 from typing import Any
 
-from supcore.utils.cache.stale_reasons import changed_settings
-
 _VERSION = re.compile(r"(\w+) (\d+)")
 
 
@@ -23,16 +21,6 @@ def fingerprint_of(description: Mapping[str, Any]) -> dict[str, Any]:
     """
     text = json.dumps(_decisive(description), default=str)
     return dict(json.loads(text, parse_constant=str))  # keep NaN as text, because NaN != NaN
-
-
-def differences(recorded: Any, present: Any, name: str = "") -> list[str]:
-    """List the entries that differ between two fingerprints, including the old and new values if they are short.
-
-    Examples:
-        >>> differences({"attack": {"steps": 2}, "seed": 0}, {"attack": {"steps": 4}, "seed": 0})
-        ['attack.steps 2 → 4']
-    """
-    return [change.words for change in changed_settings(recorded, present, name)]
 
 
 def forget_batch_on_gpu(settings: dict[str, Any]) -> None:

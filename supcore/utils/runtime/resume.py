@@ -26,10 +26,11 @@ from supcore.errors import SupError, file_errors
 from supcore.migrations.checkpoints import comparable_jobs
 from supcore.utils.cache.archive import MOST_REPLACED, Archive, discard, link_or_copy
 from supcore.utils.cache.hashing import digest_of
+from supcore.utils.cache.stale_reasons import changed_settings
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tensors import first_line, read_torch, refuse_zip_bomb
 from supcore.utils.imports.code_hash import own_code_hash
-from supcore.utils.runtime.fingerprint import differences, fingerprint_of
+from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.utils.runtime.stage_versions import VERSIONS
 
 logger = logging.getLogger(__name__)
@@ -232,7 +233,7 @@ def read_checkpoint(path: Path) -> dict[str, Any]:
 
 def _changes(stored_job: dict[str, Any], job: dict[str, Any]) -> list[str]:
     stored_job, job = comparable_jobs(stored_job, job)
-    return differences(fingerprint_of(stored_job), fingerprint_of(job))
+    return [change.words for change in changed_settings(fingerprint_of(stored_job), fingerprint_of(job))]
 
 
 def read_state(path: Path) -> Any:

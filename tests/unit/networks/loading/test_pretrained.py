@@ -10,7 +10,8 @@ import yaml
 
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
-from supcore.networks.loading.pretrained import bundled_networks, verify_hash
+from supcore.networks.loading.pretrained import verify_hash
+from supcore.networks.spec.weights import demo_networks
 from supcore.utils.files import sha256, write_json
 from supcore.utils.files.package_files import SHIPPED, shipped_file
 from tests.conftest import SMALL
@@ -18,10 +19,10 @@ from tests.conftest import SMALL
 CONFIG = yaml.safe_load((SHIPPED / "config/config.yaml").read_text())
 
 
-@pytest.mark.parametrize("name", bundled_networks())
+@pytest.mark.parametrize("name", demo_networks())
 def test_demo_weights_need_no_options(name):
     """They are those of the demo's configuration."""
-    assert bundled_networks() == sorted(CONFIG["networks"])
+    assert demo_networks() == sorted(CONFIG["networks"])
     entry = CONFIG["networks"][name]
     expected = build_network(name, **entry["options"])
     load_weights(expected, SHIPPED / entry["weights"]["demo"]["bundled"])
