@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.options import SEARCHED_PAIRS
-from supcore.attack.search_utils import evenly_spaced
+from supcore.attack.search_utils import evenly_spaced, fitted
 from supcore.data.dataset import StereoPair
 from supcore.metrics import bad_pixels, d1_error, valid_pixels
 from supcore.networks import StereoNetwork
@@ -106,9 +106,8 @@ class SearchContext:
 
     def whole(self, tiles: Tensor) -> Tensor:
         """Repeat 2×3×h×w tiles to the image size, and return them on the network's device: 2×3×H×W."""
-        height, width = self.size
         tiles = upload(tiles, self.network.device).clamp(-self.epsilon, self.epsilon)
-        return tiles.repeat(1, 1, -(-height // tiles.shape[2]), -(-width // tiles.shape[3]))[..., :height, :width]
+        return fitted(tiles, self.size)
 
     def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
         """Return the :meth:`error` of each trial, which consists of a :meth:`whole` perturbation and a ``Mix``."""

@@ -1,4 +1,4 @@
-"""Helpers for attack searches: pair selection, and a consistency check against the evaluation."""
+"""Helpers for attack searches: pair selection, tiling, and a consistency check against the evaluation."""
 
 from collections.abc import Sequence
 
@@ -41,3 +41,9 @@ def evenly_spaced(indices: Sequence[int], count: int) -> list[int]:
     """
     count = min(count, len(indices))
     return [indices[number * len(indices) // count] for number in range(count)]
+
+
+def fitted(tiles: Tensor, size: Sequence[int]) -> Tensor:
+    """Repeat and crop 2×3×h×w tiles to another size."""
+    height, width = size
+    return tiles.repeat(1, 1, -(-height // tiles.shape[2]), -(-width // tiles.shape[3]))[..., :height, :width]

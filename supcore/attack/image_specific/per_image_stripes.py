@@ -1,11 +1,11 @@
 """A gradient-free search for the strongest stripe pattern on each individual pair."""
 
-import math
 from collections.abc import Callable, Sequence
 
 import torch
 from torch import Tensor
 
+from supcore.attack.search_utils import fitted
 from supcore.attack.stripe.plain_stripes import fixed_stripes
 from supcore.networks import StereoNetwork
 from supcore.networks.passes import Passes
@@ -110,10 +110,5 @@ class PerImageStripes:
         """Add the stripe pattern at index ``number`` of the fixed list to the pairs."""
         pattern = [fixed_stripes(number, self.tile)]
         tiles = upload(draw_stripes(pattern, self.tile, self.epsilon), left.device).to(left.dtype)
-
-        # Repeat both tiles to cover the images, and crop the excess.
-        height, width = left.shape[-2:]
-        rows = math.ceil(height / self.tile[0])
-        columns = math.ceil(width / self.tile[1])
-        left_stripes, right_stripes = tiles.repeat(1, 1, rows, columns)[..., :height, :width]
+        left_stripes, right_stripes = fitted(tiles, left.shape[-2:])
         return (left + left_stripes).clamp(0, 1), (right + right_stripes).clamp(0, 1)

@@ -18,7 +18,8 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import own_loss
 from supcore.attack.options import SupOptions, step_settings
-from supcore.attack.sup.starts import EITHER, Start, fitted, within_band
+from supcore.attack.search_utils import fitted
+from supcore.attack.sup.starts import EITHER, Start, within_band
 from supcore.attack.sup.step_rules import SpectralRule, emphasize_waves, mean_over_tiles
 from supcore.attack.sup.universal import nearness
 from supcore.data.dataset import StereoPair

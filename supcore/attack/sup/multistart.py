@@ -36,7 +36,7 @@ from supcore.attack.options import (
     multistart_rounds,
 )
 from supcore.attack.screening import SearchContext
-from supcore.attack.search_utils import evenly_spaced
+from supcore.attack.search_utils import evenly_spaced, fitted
 from supcore.attack.sup import schedule
 from supcore.attack.sup.error_ascent import ErrorAscent, Move
 from supcore.attack.sup.optimization_state import Row, history_row
@@ -46,7 +46,6 @@ from supcore.attack.sup.starts import (
     VARIATIONS,
     Start,
     band_starts,
-    fitted,
     given_start,
     stripe_start,
     variation_of,

@@ -11,13 +11,12 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import as_networks
 from supcore.attack.options import DECIDED_ERROR, STILL_GROWING, SupOptions
-from supcore.attack.search_utils import compare_with_search, evenly_spaced
+from supcore.attack.search_utils import compare_with_search, evenly_spaced, fitted
 from supcore.attack.sup.multistart import Multistart
 from supcore.attack.sup.optimization_state import Row, checkpoint_settings, refuse_removed_method
 from supcore.attack.sup.reference_pairs import MOST_PAIRS
 from supcore.attack.sup.run import optimize_one_start
 from supcore.attack.sup.seen_pairs import drawn_pairs, finish_sup
-from supcore.attack.sup.starts import fitted
 from supcore.data.dataset import StereoDataset
 from supcore.errors import NoGradientError
 from supcore.evaluation.pair_hashes import HEADER, recorded_hashes

@@ -3,7 +3,7 @@
 Frequencies are counted in periods per 64 px, so that a band selects the same waves for every tile size.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Literal
@@ -115,12 +115,6 @@ def stripe_start(scenes: SearchContext, size: tuple[int, int], generator: np.ran
     if profile is None:
         wave = wave._replace(down=round(wave.down * height) / height)
     return Start("screened stripes", repeating(wave, width).tiles(size, scenes.epsilon, profile), favors_waves=True)
-
-
-def fitted(tiles: Tensor, size: Sequence[int]) -> Tensor:
-    """Repeat and crop 2×3×h×w tiles to another size."""
-    height, width = size
-    return tiles.repeat(1, 1, -(-height // tiles.shape[2]), -(-width // tiles.shape[3]))[..., :height, :width]
 
 
 def one_period(tiles: Tensor) -> Tensor:
