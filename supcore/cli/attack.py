@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
 import click
-from click.core import ParameterSource
 
 from supcore.attack.options import (
     DECIDED_ERROR,
@@ -35,6 +34,7 @@ from supcore.cli.common.options import (
     dataset_options,
     examples,
     image_size_option,
+    is_given,
     networks_with_weights,
     optional_pair_options,
     output_option,
@@ -265,11 +265,6 @@ def attack(
         crop_size=crop_size,
     )
     attack_by_gradients(models, sup, pairs, options, output, header)
-
-
-def is_given(name: str) -> bool:
-    """Return whether the option with this parameter name was passed on the command line."""
-    return click.get_current_context().get_parameter_source(name) == ParameterSource.COMMANDLINE
 
 
 def has_sizes_of_its_own(model: StereoNetwork) -> bool:

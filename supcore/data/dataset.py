@@ -2,7 +2,7 @@
 
 import mmap
 import os
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextvars import copy_context
@@ -17,7 +17,7 @@ from torch import Tensor
 from torch.utils.data import Dataset
 
 from supcore.data.encodings import SATURATED, numbered, range_text
-from supcore.data.file_hashes import Known, contents_digest
+from supcore.data.file_hashes import Known, contents_digest, reading_counts
 from supcore.data.gray_levels import doubts_about_levels
 from supcore.data.image_io import (
     read_class_map,
@@ -172,12 +172,9 @@ class _KeptPair:
 def pairs_digest(samples: Sequence[StereoSample], known: Known | None = None) -> str:
     """Return one hash of all file contents, followed by the number of pairs with each non-default read option."""
     files: list[str] = []
-    words: Counter[str] = Counter()
     for sample in samples:
         files += sample.files
-        words.update(sample.reading)
-    counts = [f"{word}: {number}" for word, number in sorted(words.items())]
-    return ", ".join([contents_digest(files, known), *counts])
+    return contents_digest(files, known) + reading_counts(samples)
 
 
 def load_pair(sample: StereoSample, image_size: tuple[int, int] | None = None) -> StereoPair:

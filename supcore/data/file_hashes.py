@@ -54,7 +54,7 @@ def listed_digest(samples: Sequence[StereoSample], known: Known) -> str | None:
     contents_digest(files, known)
     if not all(file in known for file in files):
         return None
-    return hashlib.sha256("\n".join(known[file][1] for file in files).encode()).hexdigest() + _ways(samples)
+    return hashlib.sha256("\n".join(known[file][1] for file in files).encode()).hexdigest() + reading_counts(samples)
 
 
 def contents_digest(files: Iterable[str], known: Known | None = None) -> str:
@@ -110,7 +110,7 @@ def _files(samples: Iterable[StereoSample]) -> list[str]:
     return files
 
 
-def _ways(samples: Iterable[StereoSample]) -> str:
+def reading_counts(samples: Iterable[StereoSample]) -> str:
     """Format the number of pairs with each non-default read option, such as ``, crop: 12``; empty if there are none."""
     ways: Counter[str] = Counter()
     for sample in samples:

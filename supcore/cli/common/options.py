@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
 from supcore.cli.common.streams import STANDARD_OUTPUT, is_streamed, is_streaming, log_line, streamed
 from supcore.data.encodings import parsed_range
@@ -213,6 +214,11 @@ def warn_of_repeated_options(command: click.Command, words: Sequence[str]) -> No
     for option, count in Counter(order).items():
         if count > 1 and isinstance(option, click.Option) and not (option.multiple or option.is_flag):
             _warn_of_repetition(option, count, values.get(str(option.name)))
+
+
+def is_given(name: str) -> bool:
+    """Return whether the option with this parameter name was passed on the command line."""
+    return click.get_current_context().get_parameter_source(name) == ParameterSource.COMMANDLINE
 
 
 def networks_with_weights(networks: tuple[str, ...], weights: tuple[str, ...]) -> list[tuple[str, str | None]]:

@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
-from click.core import ParameterSource
 
 from supcore.cli.common.chosen_pairs import PairOptions, take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
@@ -25,6 +24,7 @@ from supcore.cli.common.options import (
     dataset_options,
     examples,
     image_size_option,
+    is_given,
     network_options,
     optional_pair_options,
     output_option,
@@ -201,11 +201,11 @@ def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> No
     from supcore.cli.defend.blend_weights import write_mix
     from supcore.training.defense import reserved
 
-    if not _is_given("original_share"):
+    if not is_given("original_share"):
         raise click.UsageError("--finished requires the fraction of the original weights; add --original-share")
     allowed = (*_OF_NETWORK, "finished", "original_share", "output", "seed", "despite_doubts")
     for option in click.get_current_context().command.params:
-        if option.name not in allowed and _is_given(str(option.name)):
+        if option.name not in allowed and is_given(str(option.name)):
             raise click.UsageError(f"{option.opts[0]} applies only to training, which --finished skips; remove it")
     with reserved(unfinished_work(output)):
         write_mix(finished, share, output, {name: given[name] for name in _OF_NETWORK})
@@ -236,7 +236,3 @@ def _found_pairs(named: PairOptions, network_arguments: dict[str, Any]) -> Stere
     if named.dataset and not named.split:
         named = replace(named, split=training_split(named.dataset))
     return named._find(network_arguments)
-
-
-def _is_given(option: str) -> bool:
-    return click.get_current_context().get_parameter_source(option) not in (None, ParameterSource.DEFAULT)
