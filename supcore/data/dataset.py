@@ -2,11 +2,12 @@
 
 import mmap
 import os
-from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from dataclasses import dataclass, replace
+from functools import partial
+from operator import call
 from pathlib import Path
 from typing import Any
 
@@ -350,18 +351,10 @@ def load[Key, Item](read: Callable[[Key], Item], keys: Sequence[Key], *, workers
         for key in keys:
             yield read(key)
         return
-    pool = ThreadPoolExecutor(workers)
-    ahead: deque[Future[Item]] = deque()
-    try:
-        for key in keys:
-            # Copy the context, so that worker threads handle failed plausibility checks as the caller does.
-            ahead.append(pool.submit(copy_context().run, read, key))
-            if len(ahead) > 2 * workers:
-                yield ahead.popleft().result()
-        while ahead:
-            yield ahead.popleft().result()
-    finally:
-        pool.shutdown(cancel_futures=True)
+    # Copy the context, so that worker threads handle failed plausibility checks as the caller does.
+    reads = (partial(copy_context().run, read, key) for key in keys)
+    with ThreadPoolExecutor(workers) as pool:
+        yield from pool.map(call, reads, buffersize=2 * workers)
 
 
 # ---- a user's own files ----------------------------------------------------------------------------------------------
