@@ -9,9 +9,8 @@
 
 - ``clean``: D1 on the 25 test frames of the experiment `compare`, on changed copies of them, and on three other sets.
 - ``time``: the CPU time of a prediction at 256 x 640 on one thread.
-- ``limits``: D1 under attacks where the guard protects least: on smooth roads, in dim light, and on single pairs.
-- ``converged``: D1 under the attack of the experiment `guard` with each of `--seeds`, whose SUP is saved too. It needs
-  attack_pairs.csv in `--data`, and resumes after an interruption.
+- ``limits``: D1 under attacks where the guard protects least: in a window, on smooth roads, in dim light, and on single
+  pairs.
 - ``drift``: D1 on the test frames if the right camera has an offset or a roll.
 - ``state``: how well the confidence ranks wrong pixels, and how often each alarm rings, without and with faults.
 - ``stored_sups``: the same, and D1, under each SUP of the experiment `guard`.
@@ -32,15 +31,13 @@ import torch
 
 from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, export_guarded, guard, load_pretrained, make_sup
-from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, SupOptions, optimize_sup
-from supcore.benchmark.runner import weights_hash
+from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack
 from supcore.corruptions import rig
 from supcore.data import StereoDataset
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
 from supcore.metrics import d1_error
 from supcore.networks.guard import alignment
-from supcore.training import validate
 from supcore.workflow.jobs.malloc_settings import keep_freed_memory
 from tests.benchmarks.converged_attacks import EPSILON, SIZE, TILE, read_pairs
 from tests.engines import engines
@@ -48,6 +45,8 @@ from tests.engines import engines
 FOLDER = STORED / "guard"
 PRETRAINED = {"anynet": "kitti15", "rtstereonet": "kitti15", "nvresnet2d": "kitti_raw", "psmnet": "teacher"}
 PRETRAINED["raft_small"] = "things"
+INCLUDED_SUP = "resources/kitti2015_sups/rtstereonet_tile64_norm002.safetensors"
+PATCH = np.s_[176:240, 256:384]  # 64 x 128 px of the road ahead, in both views
 NEARER = 120  # px; added to all disparities, so that many exceed a quarter of the width
 BORDER = 128  # px; the ground truth covers only what both cameras see, so cutting this much off creates a new border
 
@@ -144,30 +143,56 @@ def under_own_attacks(network, set_name, data):
     return fmean(errors)
 
 
+def ascended(tiles, objective, steps=400):
+    """Maximize ``objective(tiles, step)`` within epsilon, by signed steps with momentum."""
+    momentum = 0
+    for step in range(steps):
+        tiles.requires_grad_()
+        (gradient,) = torch.autograd.grad(objective(tiles, step), tiles)
+        momentum = 0.9 * momentum + gradient / (gradient.abs().mean() + 1e-12)
+        tiles = (tiles.detach() + EPSILON / 10 * momentum.sign()).clamp(-EPSILON, EPSILON)
+    return tiles
+
+
+def in_patch(network, set_name, data):
+    """Return D1 inside `PATCH`, under the stronger of the included SUP and its continuation on the patch alone."""
+    mask = torch.zeros(SIZE)
+    mask[PATCH] = 1
+
+    def attacked(tiles, left, right, truth):
+        return *(
+            (view + mask * tile).clamp(0, 1) for view, tile in zip((left, right), tiles, strict=True)
+        ), mask * truth
+
+    def objective(tiles, step):
+        left, right, truth = attacked(tiles, *training[step % len(training)])
+        wrong = network(left, right).smooth_error(lambda disparity: ((disparity - truth).abs() - 3).sigmoid())
+        return (wrong * (truth > 0)).sum()
+
+    def error(tiles):
+        pairs = [attacked(tiles, *pair) for pair in pairs_of(set_name, data)]
+        return fmean(
+            float(d1_error(network.predict(left, right), truth)) for left, right, truth in pairs if truth.any()
+        )
+
+    training = list(pairs_of(set_name, data, is_test=False))
+    sup = StereoPerturbation.load(INCLUDED_SUP)
+    start = torch.stack([sup.tiled(tile, *SIZE) for tile in (sup.left, sup.right)])
+    return max(error(start), error(ascended(start.clone(), objective)))
+
+
 def limits(name, network, arguments):
     accelerate(network)
-    cases = {"DrivingStereo": (under_sup, "DrivingStereo"), "dim": (under_sup, "dim")}
-    for case, (error, set_name) in (cases | {"single pairs": (under_own_attacks, "KITTI")}).items():
+    cases = {
+        "window, KITTI": (in_patch, "KITTI"),
+        "window, DrivingStereo": (in_patch, "DrivingStereo"),
+        "DrivingStereo": (under_sup, "DrivingStereo"),
+        "dim": (under_sup, "dim"),
+        "single pairs": (under_own_attacks, "KITTI"),
+    }
+    for case, (error, set_name) in cases.items():
         unguarded, guarded = (error(each, set_name, arguments.data) for each in (network.main, network))
         yield {"network": name, "case": case, "unguarded": unguarded, "guarded": guarded}
-
-
-def converged(name, network, arguments):
-    accelerate(network)
-    labeled, test = read_pairs(arguments.data / "kitti2015", [])
-    rows = index_pairs("pairs", arguments.data, ":", csv="attack_pairs.csv").rows
-    training = StereoDataset([StereoSample(**row) for row in rows], SIZE, keep_in_memory=True)
-    validation = StereoDataset(labeled.samples[-4:], SIZE, keep_in_memory=True)
-    for seed in arguments.seeds:
-        sup = StereoPerturbation(TILE, SIZE, EPSILON)
-        file = arguments.output / f"{name}_guarded_seed{seed}.safetensors"
-        options = SupOptions(seed=seed, crop_size=(256, 320))
-        header = optimize_sup(network, sup, training, validation, options, checkpoint=file.with_suffix(".pt")).header
-        sup.save(file, {"network": name, "weights_hash": weights_hash(network), "seed": seed})
-        file.with_suffix(".pt").unlink()
-        errors = [validate(network, pairs, perturbation=sup)["d1"] for pairs in (validation, test)]
-        row = {"network": name, "case": f"seed {seed}", "validation": errors[0], "guarded": errors[1]}
-        yield row | {"convergence": header["convergence"], "steps": header["effort"]["steps"], "start": header["start"]}
 
 
 def warped(view, fault, *magnitude):
@@ -249,7 +274,7 @@ def changed(pairs, change):
 
 def state(name, network, arguments):
     accelerate(network)
-    sup = StereoPerturbation.load("resources/kitti2015_sups/rtstereonet_tile64_norm002.safetensors")
+    sup = StereoPerturbation.load(INCLUDED_SUP)
     of_kitti = {
         "offset 1": lambda left, right: (left, warped(right, rig.offset, 1)),
         "both black": lambda left, right: (0 * left, 0 * right),
@@ -273,21 +298,19 @@ def stored_sups(name, network, arguments):
         yield {"network": name, "case": case} | states(network, changed(pairs, StereoPerturbation.load(file)), limit)
 
 
-def aimed_sup(pairs, rows, steps=400):
+def aimed_sup(pairs, rows):
     """Optimize a tall SUP, from horizontal stripes, under which the patches vote for an offset of this many rows."""
-    stripes = EPSILON * torch.sin((torch.arange(256) + torch.tensor([[0.5], [0.5 - rows]])) * torch.pi / 4).sign()
-    tiles = 0.7 * stripes[:, None, :, None] + 0.3 * EPSILON * (2 * torch.rand(2, 3, 256, 64) - 1)
-    momentum = 0
-    for step in range(steps):
-        tiles.requires_grad_()
+
+    def objective(tiles, step):
         views = [view + tile.repeat(1, 1, 10) for view, tile in zip(pairs[step % len(pairs)], tiles, strict=False)]
         offsets, votes, places = alignment._votes(*(alignment._edges(view.clamp(0, 1), (1, 3)) for view in views))
         center, _ = alignment._line(offsets, votes, places)
         agreeing = (votes * alignment._closeness((offsets - rows) / 2)).sum() / (votes.sum() + 3)
-        (gradient,) = torch.autograd.grad(np.sign(rows) * center.sum() + agreeing, tiles)
-        momentum = 0.9 * momentum + gradient / (gradient.abs().mean() + 1e-12)
-        tiles = (tiles.detach() + EPSILON / 10 * momentum.sign()).clamp(-EPSILON, EPSILON)
-    return StereoPerturbation.from_tiles(*tiles, (256, 640), EPSILON)
+        return np.sign(rows) * center.sum() + agreeing
+
+    stripes = EPSILON * torch.sin((torch.arange(256) + torch.tensor([[0.5], [0.5 - rows]])) * torch.pi / 4).sign()
+    start = 0.7 * stripes[:, None, :, None] + 0.3 * EPSILON * (2 * torch.rand(2, 3, 256, 64) - 1)
+    return StereoPerturbation.from_tiles(*ascended(start, objective), SIZE, EPSILON)
 
 
 def aimed(name, network, arguments):
@@ -313,7 +336,7 @@ def export(name, network, arguments):
 
 
 MEASUREMENTS = {"clean": clean, "time": timed, "limits": limits}
-MEASUREMENTS |= {each.__name__: each for each in (converged, drift, state, stored_sups, aimed, export)}
+MEASUREMENTS |= {each.__name__: each for each in (drift, state, stored_sups, aimed, export)}
 
 
 def store(row, file):
@@ -328,7 +351,6 @@ if __name__ == "__main__":
     parser.add_argument("networks", choices=PRETRAINED, nargs="+")
     parser.add_argument("--data", type=Path, default="data/real_frames")
     parser.add_argument("--sets", choices=SETS, nargs="+", default=SETS)
-    parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
     parser.add_argument("--output", type=Path, default=FOLDER)
     arguments = parser.parse_args()
     torch.set_num_threads(1)
