@@ -93,7 +93,7 @@ def test_a_rough_surface_that_neither_disparity_fits_is_not_replaced(roughness, 
     fallback[:, :, 48:] += roughness * torch.sin(torch.arange(256) / 5)
     kept = check(left, right, main, fallback).kept[..., 64:] > 0
     assert kept[:, :, :24].float().mean() < 0.05
-    assert kept[:, :, 72:].float().mean() == pytest.approx(is_kept, abs=0.05)
+    assert (kept[:, :, 72:] == is_kept).float().mean() > 0.95
 
 
 @pytest.mark.parametrize(("offset", "roll"), [(0.75, 0), (2, 0), (-3, 0), (5.5, 0), (0, 1), (1.5, -0.7)])
