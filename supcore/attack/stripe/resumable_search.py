@@ -20,6 +20,7 @@ from supcore.attack.stripe.texture_search import race_textures
 from supcore.attack.sup.optimization_state import refuse_removed_method
 from supcore.attack.sup.seen_pairs import finish_sup
 from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.data.given_pairs import given_pairs
 from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
@@ -41,7 +42,7 @@ _FINALISTS = 2  # of each of the two races
 def search_stripes(
     network: StereoNetwork | Sequence[StereoNetwork],
     sup: StereoPerturbation,
-    pairs: StereoDataset,
+    pairs: StereoDataset | Sequence[Any],
     predictions: int,
     seed: int = 0,
     *,
@@ -55,8 +56,8 @@ def search_stripes(
     Args:
         network: the network to attack, or several to attack together. They need no gradients.
         sup: provides the size and the epsilon of the stripes, and is updated in place.
-        pairs: the dataset. The search uses eight evenly spaced pairs. Pairs without ground truth are compared with the
-            clean prediction.
+        pairs: a dataset, or a list as for :func:`~supcore.make_sup`. The search uses eight evenly spaced pairs. Pairs
+            without ground truth are compared with the clean prediction.
         predictions: the approximate number of predictions of all networks together. Each network needs at least 15.
         seed: the seed of the search and of the crops.
         checkpoint: the file from which an interrupted search resumes with the same result. The caller must delete it.
@@ -72,6 +73,7 @@ def search_stripes(
     """
     networks = list(network) if isinstance(network, Sequence) else [network]
     check_limit("stripes", predictions, MOST_PREDICTIONS)
+    pairs = given_pairs(pairs)
     crop_size = usable_crop_size(crop_size, networks)
     job = _begin_search(networks, sup, pairs, seed, crop_size, identity, checkpoint) | {"race": predictions}
     state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}

@@ -73,6 +73,12 @@ def test_the_fixed_patterns_are_different_and_cover_all_slants_and_widths():
     assert {wave.rows for wave in stripes} >= {-8, -7, -5, 4, 5, 7, 8}
 
 
+def test_a_list_of_pairs_gives_the_stripes_of_its_dataset(pairs, tmp_path):
+    listed = [pairs[index].views() for index in range(len(pairs))]
+    _, found = searched(Blocks().eval(), listed, 15, tmp_path / "of list")
+    assert found == searched(Blocks().eval(), pairs, 15, tmp_path / "of dataset")[1]
+
+
 def test_stripes_mislead_a_matcher_without_gradients_on_other_pairs(pairs, tmp_path):
     network = Blocks().eval()
     sup, found = searched(network, pairs, 60, tmp_path / "work")
