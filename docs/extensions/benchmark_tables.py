@@ -1,7 +1,5 @@
 """The table for a mark ``<!-- benchmark: NAME -->``: the results in ``reference_results/benchmark/NAME.json``."""
 
-from collections.abc import Mapping
-
 import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, STORED
@@ -24,8 +22,7 @@ from supcore.reporting.leaderboards.training_runs import merge_runs, training_ra
 from supcore.utils.files import read_json, write_json
 
 FOLDER = STORED / "benchmark"
-BOARDS = ("open_data", "kitti2015", "leaderboard")
-INITIALIZATIONS = "extra initializations"
+BOARDS = ("open_data", "leaderboard")
 # The printed term for each stored value of `pool`.
 POOL_TERMS = {"raced": "screened", "measured": "exhaustive"}
 
@@ -40,17 +37,6 @@ def write_boards() -> None:
     for name in BOARDS:
         write_json(FOLDER / f"{name}.json", rows_of(name))
     write_json(REPOSITORY / "resources/benchmark_verdicts.json", rows_of("leaderboard"))
-
-
-def initializations_cell(checks: Mapping[str, float]) -> str:
-    """Whether a run included the initializations with shifted views and on the matching costs, judged by its checks.
-
-    Rows do not list their attacks. However, the benchmark gained both initializations together with the check
-    ``saturation``, which it records for every network with a nonzero gradient.
-    """
-    if not checks.get("largest_gradient"):
-        return "–"
-    return "yes" if "saturation" in checks else "no"
 
 
 def ranking(name: str) -> str:
@@ -89,7 +75,6 @@ def details(name: str) -> str:
         cells["worst"] = f"{row['worst']:.1f}"
         cells["worst bad-1"] = f"{row['worst_bad1']:.1f}"
         cells["effort"] = f"{row['effort']:g}"
-        cells[INITIALIZATIONS] = initializations_cell(row["checks"])
         cells["pool"] = POOL_TERMS[pool_cell(row)]
         cells["caveat"] = in_words(", ".join(caveats(row, rows)))
         printed.append(cells)
@@ -97,17 +82,16 @@ def details(name: str) -> str:
 
 
 def trials(name: str) -> str:
-    """The error ``found`` with other seeds and more effort, for the mark ``<!-- trials: NAME -->``."""
+    """The error ``found`` with other seeds, for the mark ``<!-- trials: NAME -->``."""
     tried = [read_json(file) for file in FOLDER.glob(f"trials/{name}-*.json")]
     runs = [*rows_of(name), *tried]
     cells = pd.DataFrame(
         {
             "network": [matcher_name(row) for row in runs],
-            INITIALIZATIONS: [initializations_cell(row["checks"]) for row in runs],
-            "run": [f"effort {row['effort']:g}, seed {row['seed']}" for row in runs],
+            "run": [f"seed {row['seed']}" for row in runs],
             "found": [f"{row['found']:.1f}" for row in runs],
         }
     )
     cells = cells[cells["network"].isin(map(matcher_name, tried))]
-    table = cells.pivot_table("found", ["network", INITIALIZATIONS], "run", aggfunc=" / ".join, fill_value="")
+    table = cells.pivot_table("found", "network", "run", aggfunc=" / ".join, fill_value="")
     return str(table.reset_index().to_markdown(index=False, disable_numparse=True))

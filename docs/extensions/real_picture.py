@@ -14,7 +14,6 @@ from supcore.networks import StereoNetwork
 from supcore.networks.loading.pretrained import default_cache
 from supcore.reporting.plots.pictures import attack_picture
 from supcore.reporting.plots.style import save_figure
-from supcore.utils.files import read_json
 
 PICTURE = REPOSITORY / "docs/images/real_pair.png"
 SCENE = "Adirondack"  # an illustration: scenes with more texture, such as Motorcycle, resist far better
@@ -29,10 +28,8 @@ def scene() -> tuple[Tensor, Tensor]:
 
 def network_and_sup() -> tuple[StereoNetwork, StereoPerturbation]:
     """The pretrained PSMNet, and the strongest SUP against it on KITTI 2015."""
-    (proof,) = read_json(STORED / "benchmark/rows/kitti2015-psmnet.json")["proofs"]
-    return load_pretrained("psmnet", "smdai_kitti15"), StereoPerturbation.load(
-        STORED / "benchmark/rows/proofs" / proof["file"]
-    )
+    sup = StereoPerturbation.load(STORED / "benchmark/rows/proofs/PSMNet-white_box-ce033823f0.safetensors")
+    return load_pretrained("psmnet", "smdai_kitti15"), sup
 
 
 def picture() -> Figure:

@@ -36,13 +36,3 @@ def retired_protocol(version: object) -> int | None:
         if PROTOCOLS[number] == version:
             return number
     return None
-
-
-def stored_table(version: str) -> str:
-    """Return the repository path where the results of an earlier benchmark version are stored, if they exist.
-
-    Examples:
-        >>> stored_table("synthetic 2")
-        'reference_results/benchmark/synthetic_2.json'
-    """
-    return f"reference_results/benchmark/{'_'.join(version.split())}.json"

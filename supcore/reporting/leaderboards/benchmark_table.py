@@ -35,10 +35,9 @@ from supcore.reporting.leaderboards.training_runs import merge_runs, training_ce
 from supcore.utils.files import read_json
 from supcore.utils.files.package_files import shipped_file
 
-# Stored results: the demo's networks on street scenes, and pretrained networks on KITTI and on the open datasets. Each
-# row records the command that measures it again, which a new version of the protocol requires for a rank.
+# Stored results: the demo's networks on street scenes, and pretrained networks on the open datasets. Each row
+# records the command that measures it again, which a new version of the protocol requires for a rank.
 STORED = "resources/benchmark_verdicts.json"
-STORED_ON_KITTI = "reference_results/benchmark/kitti2015.json"
 STORED_ON_OPEN_DATA = "reference_results/benchmark/open_data.json"
 # Maps the heading of each error column to its key in a benchmark result.
 ERRORS = {HEADINGS[key]: key for key in ("clean", "noise", "white_box", "transfer", "waves", "per_image")}
@@ -68,7 +67,7 @@ _DISPENSABLE = (
 def stored_rows(verdict: BenchmarkResult) -> list[BenchmarkResult]:
     """Return the stored results that were measured on the same pairs as ``verdict``, with runs merged."""
     rows = []
-    for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA):
+    for file in (STORED, STORED_ON_OPEN_DATA):
         rows += [row for row in read_json(shipped_file(file)) if is_same_test(row, verdict)]
     return list(merge_runs({"stored": rows})["stored"])
 

@@ -1,6 +1,5 @@
 """Read leaderboards from files, and rank the networks of several runs together."""
 
-import re
 from collections.abc import Mapping, Sequence
 from itertools import combinations
 from pathlib import Path
@@ -8,7 +7,7 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.benchmark.version import SAME_TEST, stored_table
+from supcore.benchmark.version import SAME_TEST
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
 from supcore.evaluation.display_names import print_as_recorded
@@ -22,7 +21,6 @@ from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.selection import groups
 from supcore.reporting.tabular.stored_tables import table_settings
 from supcore.utils.files import read_json
-from supcore.utils.files.package_files import SHIPPED
 
 
 def merged_leaderboard(paths: Sequence[str | Path]) -> list[BenchmarkResult]:
@@ -203,15 +201,7 @@ def _check_alike(first: BenchmarkResult, second: BenchmarkResult, path: str) -> 
         value = second_conditions.get(name, "missing")
         other_value = first_conditions.get(name, "missing")
         if value != other_value and OWN not in (value, other_value):
-            tables = _stored_tables(value, other_value) if name == "benchmark" else ""
             raise SupError(
                 f"{path}: {second['target']} and {first['target']} were not evaluated on {first['dataset']} under the "
-                f"same conditions ({name}: {value} and {other_value}); evaluate both with the same benchmark{tables}"
+                f"same conditions ({name}: {value} and {other_value}); evaluate both with the same benchmark"
             )
-
-
-def _stored_tables(*versions: str) -> str:
-    """Return an error message suffix that lists the stored results of the given benchmark versions, if any exist."""
-    tables = [stored_table(version) for version in versions if re.fullmatch(r"[\w ]{1,50}", version)]
-    existing = [table for table in tables if (SHIPPED / table).is_file()]
-    return f", or rank your result together with {' or '.join(existing)}" if existing else ""

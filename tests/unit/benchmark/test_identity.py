@@ -14,7 +14,7 @@ from supcore.utils.imports import code_of
 from supcore.utils.validation.plausibility import noting_doubts
 
 ROW = next(row for row in read_json(SHIPPED / STORED_ON_OPEN_DATA) if row["target"] == "hitnet.onnx")
-EARLIER = SHIPPED / "reference_results/benchmark/supcore_benchmark_2.json"
+EARLIER = SHIPPED / "tests/migrations/leaderboards/supcore_benchmark_2.json"
 
 
 @pytest.mark.parametrize("edited", ["wrapper", "helper"])
@@ -64,7 +64,7 @@ def test_a_repetition_with_a_stronger_perturbation_corrects_its_row(tmp_path):
 def test_versions_are_not_ranked_together_but_keep_the_places_of_their_columns(tmp_path):
     earlier = next(row for row in read_json(EARLIER) if row["target"] == "hitnet.onnx")
     for files in ([ROW, earlier], [[ROW, earlier | {"target": "other"}]]):
-        with pytest.raises(SupError, match=EARLIER.name):
+        with pytest.raises(SupError, match="supcore benchmark 2"):
             merged(tmp_path, *files)
     before, today = (list(to_table(merged(tmp_path, row))) for row in (earlier, ROW))
     assert today[: len(before)] == before

@@ -149,7 +149,7 @@ def test_the_command_keeps_and_reports_the_checkpoints_of_earlier_protocols(tmp_
 
 
 def test_the_command_of_a_row_of_an_earlier_protocol_names_that_protocol(tmp_path):
-    row, *_ = json.loads((SHIPPED / "reference_results/benchmark/supcore_benchmark_2.json").read_text())
+    row, *_ = json.loads((SHIPPED / "tests/migrations/leaderboards/supcore_benchmark_2.json").read_text())
     (tmp_path / "row.json").write_text(json.dumps(row | {"command": "supcore benchmark --seed 0"}))
     for name in ("board.csv", "board.html"):
         supcore("leaderboard", tmp_path / "row.json", "-o", tmp_path / name)

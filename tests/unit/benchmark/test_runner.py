@@ -98,7 +98,7 @@ def test_the_stored_results_are_shown_next_to_those_of_this_version():
     assert stored == json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
 
 
-@pytest.mark.parametrize("name", ["leaderboard", "kitti2015", "open_data"])
+@pytest.mark.parametrize("name", ["leaderboard", "open_data"])
 def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs_in_the_pool(name):
     rows = json.loads((SHIPPED / f"reference_results/benchmark/{name}.json").read_text())
     assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
@@ -106,8 +106,6 @@ def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs
     for row in rows:
         assert row["conditions"]["benchmark"] in SAME_TEST
         assert (row["seed"], row["effort"]) == (0, 1)
-        has_initializations = benchmark_tables.initializations_cell(row["checks"]) == "yes"
-        assert not has_initializations or "convergence" in row, "the manual says that no row of protocol 3 has them"
         assert findings(row["warnings"]) == findings(checks.warnings_of(row["checks"]))
         assert " /" not in row["command"], "run the command without --root, so that it works on any machine"
         for point in (row, *row.get("curve", [])):

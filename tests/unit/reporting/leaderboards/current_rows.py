@@ -5,6 +5,7 @@ from supcore.utils.files import read_json
 from supcore.utils.files.package_files import SHIPPED
 
 ROWS = SHIPPED / "reference_results/benchmark/rows"
+EARLIER = SHIPPED / "tests/migrations/leaderboards"  # results of earlier protocols
 
 
 def current_row(name):

@@ -15,6 +15,7 @@ from supcore.reporting.statistics.summary import write_csv
 from tests.configurations import REPOSITORY
 from tests.unit.cli.command import refused, run, supcore
 from tests.unit.reporting.conftest import make_records
+from tests.unit.reporting.leaderboards.current_rows import EARLIER
 from tests.unit.studies.rows import frame, row
 
 # Two networks; PSMNet falls to a transferred SUP in another size, AANet to its own.
@@ -375,7 +376,7 @@ def test_a_terminal_gets_the_main_columns_and_the_names_and_terms_of_the_page(na
 
 
 def test_a_terminal_tells_the_weights_and_the_function_of_a_tested_network():
-    stored = json.loads((REPOSITORY / "reference_results/benchmark/kitti2015.json").read_text())
+    stored = json.loads((REPOSITORY / "reference_results/benchmark/open_data.json").read_text())
     mine = stored[0] | {"target": "code/GwcNet/mine.py:build", "weights": "robust.pth", "doubts": ["a wrong unit"]}
     text = table_for_terminal([mine], stored, 100).to_string(index=False)
     assert max(map(len, text.splitlines())) <= 100
@@ -383,7 +384,7 @@ def test_a_terminal_tells_the_weights_and_the_function_of_a_tested_network():
 
 
 def test_a_terminal_and_the_notes_tell_two_sets_of_weights_of_one_network_apart():
-    (row, *_) = merged_leaderboard([REPOSITORY / "reference_results/benchmark/kitti2015.json"])
+    (row, *_) = merged_leaderboard([REPOSITORY / "reference_results/benchmark/open_data.json"])
     both = [row | {"target": f"psmnet ({name})", "weights": name, "doubts": ["odd"]} for name in ("kitti12", "kitti15")]
     names = ["PSMNet (kitti12)", "PSMNet (kitti15)"]
     assert list(table_for_terminal(both, [], 100)["network"][:2]) == [f"* {name}" for name in names]
@@ -392,25 +393,23 @@ def test_a_terminal_and_the_notes_tell_two_sets_of_weights_of_one_network_apart(
 
 @pytest.mark.slow
 def test_only_results_of_the_benchmark_are_called_a_leaderboard():
-    for file, is_benchmark in ((STORED, True), (REPOSITORY / "reference_results/benchmark/synthetic_3.json", False)):
+    for file, is_benchmark in ((STORED, True), (EARLIER / "synthetic_3.json", False)):
         page = to_html(read_leaderboard(file), {})
         assert ("Leaderboard" in page) == is_benchmark
         assert ("a weaker test" in page) == ("a weaker test" in run("leaderboard", file).stderr) != is_benchmark
 
 
 @pytest.mark.parametrize("name", ["synthetic_2", "synthetic_3", "supcore_benchmark_1"])
-def test_a_row_of_an_earlier_benchmark_joins_the_stored_table_that_the_refusal_names(name, tmp_path):
-    table = f"reference_results/benchmark/{name}.json"
+def test_a_row_of_an_earlier_benchmark_joins_only_rows_of_its_own_protocol(name, tmp_path):
+    table = EARLIER / f"{name}.json"
     mine = tmp_path / "mine.json"
-    mine.write_text(json.dumps([json.loads((REPOSITORY / table).read_text())[0] | {"target": "mine"}]))
-    assert refused("leaderboard", STORED, mine).endswith(
-        f"the same benchmark, or rank your result together with {table}"
-    )
+    mine.write_text(json.dumps([json.loads(table.read_text())[0] | {"target": "mine"}]))
+    assert refused("leaderboard", STORED, mine).endswith("evaluate both with the same benchmark")
     assert " mine " in supcore("leaderboard", table, mine)
 
 
 def test_a_leaderboard_without_stripes_is_read(tmp_path):
-    shown = supcore("leaderboard", "reference_results/benchmark/synthetic_2.json", "-o", tmp_path / "board.csv")
+    shown = supcore("leaderboard", EARLIER / "synthetic_2.json", "-o", tmp_path / "board.csv")
     assert shown.splitlines()[1].split()[:5] == ["rank", "network", "clean", "noise", "worst"]
     assert "psmnet_deform25" in (tmp_path / "board.csv").read_text()
 

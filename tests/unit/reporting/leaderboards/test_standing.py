@@ -4,13 +4,14 @@ import numpy as np
 import pytest
 
 from supcore.benchmark.clean_sample import sample_of
+from supcore.benchmark.version import VERSION
 from supcore.errors import SupError
 from supcore.reporting.html.rendering import to_html
 from supcore.reporting.leaderboards import benchmark_table
 from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.leaderboards.printing import to_table, to_text
-from supcore.utils.files import write_json
-from tests.unit.reporting.leaderboards.current_rows import ROWS, current_row
+from supcore.utils.files import read_json, write_json
+from tests.unit.reporting.leaderboards.current_rows import EARLIER, current_row
 
 ANYNET = current_row("open_data-anynet")
 
@@ -70,8 +71,9 @@ def test_an_inconclusive_row_has_no_rank_and_says_why(changes, reason, merged):
 
 
 def test_a_stored_row_of_protocol_3_has_no_rank_until_it_is_measured_again(merged):
-    stored = [ROWS / "kitti2015-anynet.json", ROWS / "kitti2015-nvtiny.json"]
-    again = current_row("kitti2015-anynet")
+    stored = [EARLIER / "supcore_benchmark_3.json"]
+    earlier, _ = read_json(*stored)
+    again = earlier | {"conditions": earlier["conditions"] | {"benchmark": VERSION}, "convergence": "decided"}
     new = again | {"target": "new", "weights_hash": "new", "worst": 99}
     rows = merged(new, stored=stored)
     assert ranks(rows) == [("new", 1), ("anynet", None), ("nvtiny", None)]
