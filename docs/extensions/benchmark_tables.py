@@ -79,19 +79,3 @@ def details(name: str) -> str:
         cells["caveat"] = in_words(", ".join(caveats(row, rows)))
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-def trials(name: str) -> str:
-    """The error ``found`` with other seeds, for the mark ``<!-- trials: NAME -->``."""
-    tried = [read_json(file) for file in FOLDER.glob(f"trials/{name}-*.json")]
-    runs = [*rows_of(name), *tried]
-    cells = pd.DataFrame(
-        {
-            "network": [matcher_name(row) for row in runs],
-            "run": [f"seed {row['seed']}" for row in runs],
-            "found": [f"{row['found']:.1f}" for row in runs],
-        }
-    )
-    cells = cells[cells["network"].isin(map(matcher_name, tried))]
-    table = cells.pivot_table("found", "network", "run", aggfunc=" / ".join, fill_value="")
-    return str(table.reset_index().to_markdown(index=False, disable_numparse=True))

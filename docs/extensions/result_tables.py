@@ -172,7 +172,6 @@ MAKERS = {
     "effects": kitti_defense_tables.effects,
     "benchmark": benchmark_tables.ranking,
     "details": benchmark_tables.details,
-    "trials": benchmark_tables.trials,
     "speed": speed_table.table,
     "exports": export_table.table,
 }
