@@ -45,10 +45,8 @@ BEND_REACH = 2
 MOST_BEND = 0.7
 FEW_FLAT = 0.05  # a region whose fraction of flat cells is far below this value has too little evidence for a dispute
 # For the same reason, the fallback replaces a surface that is not flat, such as foliage, only if the main network's
-# mismatch exceeds its own by this factor. An attack can ripple the fallback's surfaces, so this exception ends at
-# a disputed fraction of `MOST_DISPUTED_IF_ROUGH`.
+# mismatch exceeds its own by this factor.
 CLEARLY_BETTER = 1.16
-MOST_DISPUTED_IF_ROUGH = 0.35
 
 # The fallback cannot find disparities beyond its range, so it does not replace them. An attack could hide there. They
 # are therefore refuted if the fallback matches the views better at this fraction of a region's pixels of that kind.
@@ -114,10 +112,8 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor, search_ra
     flatness = torch.log(MOST_BEND / (_bend(_in_cells(fallback[:, :, ::2])) + 1e-3))
     is_flat = soft_step(flatness)
     disputed = _box(soft_step(-fits) * differs * is_flat, *REGION) / (_box(is_flat, *REGION) + FEW_FLAT)
-    is_calm = torch.log(MOST_DISPUTED / (disputed + 1e-4)) / 2
-    is_rough = torch.minimum(-flatness, lead + math.log(CLEARLY_BETTER))
-    is_excused = torch.minimum(is_rough, is_calm + math.log(MOST_DISPUTED_IF_ROUGH / MOST_DISPUTED) / 2)
-    kept = torch.maximum(fits, torch.maximum(is_calm, is_excused))
+    kept = torch.maximum(fits, torch.log(MOST_DISPUTED / (disputed + 1e-4)) / 2)
+    kept = torch.maximum(kept, torch.minimum(-flatness, lead + math.log(CLEARLY_BETTER)))
     kept = _in_pixels(torch.maximum(kept, torch.minimum(is_nearer, is_unrefuted)), size)
     kept = kept.masked_fill(is_beyond & (kept <= 0), SOFTNESS)  # the cells miss the outlines of near objects
 

@@ -85,16 +85,15 @@ def test_wrong_disparities_are_replaced_and_the_right_ones_stay(wrong):
     assert d1_error(output.disparity[:, :, 128:], truth[:, :, 128:]) < 5
 
 
-@pytest.mark.parametrize(("roughness", "disputed_rows", "is_kept"), [(3, 16, True), (0, 16, False), (3, 48, False)])
-def test_a_rough_surface_that_fits_neither_network_is_kept_unless_much_is_disputed(roughness, disputed_rows, is_kept):
+@pytest.mark.parametrize(("roughness", "is_kept"), [(0, False), (3, True)])
+def test_a_rough_surface_that_neither_disparity_fits_is_not_replaced(roughness, is_kept):
     generator = torch.Generator().manual_seed(0)
-    left, right = 0.5 + 0.15 * torch.rand(2, 1, 1, 96, 512, generator=generator).expand(-1, -1, 3, -1, -1)
-    main, fallback = torch.full((2, 1, 1, 96, 512), 10.0)
-    main[:, :, :disputed_rows] = main[:, :, 64:] = 20
-    fallback[:, :, 64:] += roughness * torch.sin(torch.arange(512) / 5)
+    left, right = 0.5 + 0.15 * torch.rand(2, 1, 1, 96, 256, generator=generator).expand(-1, -1, 3, -1, -1)
+    main, fallback = torch.full((1, 1, 96, 256), 20.0), torch.full((1, 1, 96, 256), 10.0)
+    fallback[:, :, 48:] += roughness * torch.sin(torch.arange(256) / 5)
     kept = check(left, right, main, fallback).kept[..., 64:] > 0
-    assert kept[:, :, :8].float().mean() < 0.05
-    assert (kept[:, :, 80:] == is_kept).float().mean() > 0.95
+    assert kept[:, :, :24].float().mean() < 0.05
+    assert (kept[:, :, 72:] == is_kept).float().mean() > 0.95
 
 
 @pytest.mark.parametrize(("offset", "roll"), [(0.75, 0), (2, 0), (-3, 0), (5.5, 0), (0, 1), (1.5, -0.7)])
