@@ -130,7 +130,7 @@ def timed(name, network, arguments):
 
 def under_sup(network, set_name, data):
     training = [(left, right, truth[0]) for left, right, truth in pairs_of(set_name, data, is_test=False)]
-    sup = make_sup(network, training, EPSILON, size=TILE, crop_size=(256, 320), progress=False)
+    sup = make_sup(network, training, EPSILON, size=TILE, crop_size=(256, 320), steps=432, progress=False)
     errors = [d1_error(network.predict(*sup(left, right)), truth) for left, right, truth in pairs_of(set_name, data)]
     return fmean(map(float, errors))
 
