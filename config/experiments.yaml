@@ -22,9 +22,9 @@ worst:
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
 guard:
-  about: Four pretrained networks with a guard, under attacks that know it
+  about: Four pretrained networks with a guard, under long attacks on the guarded AnyNet
   data: none; KITTI 2015 and 190 further KITTI pairs to recompute it
-  time: 1 minute; 7 hours to recompute it
+  time: 1 minute; 2 hours to recompute it
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 

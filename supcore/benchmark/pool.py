@@ -27,11 +27,8 @@ FOLDERS = (
     "resources/benchmark_sups",
     "resources/kitti2015_sups",
     "reference_results/benchmark/rows/proofs",
-    # The SUPs that cause the worst D1 of a guarded network in reference_results/guard/ranking.csv.
-    "reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed0",
-    "reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed1",
-    "reference_results/guard/run/sups/psmnet_guarded_tall/teacher/tall64_eps0.02/seed0",
-    "reference_results/guard/version2",  # the SUPs against the present guard
+    # The long attacks on a guarded network.
+    *(f"reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed{seed}" for seed in range(3)),
 )
 # The period and offset in pixels of horizontal stripes, which the benchmark's searches never try. Short periods are
 # listed with several offsets, because their effect can depend on the phase.

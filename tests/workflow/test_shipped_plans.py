@@ -18,13 +18,13 @@ COMPLETE = [
 OF_NO_EXPERIMENT = [name for name in COMPLETE if [name] not in [entry["files"] for entry in EXPERIMENTS.values()]]
 
 
-def check(folder, *files, is_stored_current=True):
+def check(folder, *files):
     listed = forked_snakemake(folder, ["plan", *files], main=supcore)
     assert (listed.returncode, "SUPs: " in listed.stdout) == (0, True), listed.stdout[-2000:]
     planned = forked_snakemake(folder, ["run", "-n", "--cores", "1", "--configfile", *files], main=supcore)
     assert planned.returncode == 0, planned.stdout[-2000:]
     assert "has no effect" not in planned.stdout
-    assert ("are not used" not in planned.stdout) == is_stored_current
+    assert "are not used" not in planned.stdout
 
 
 @pytest.mark.parametrize("files", [*OF_NO_EXPERIMENT, "config.yaml benchmark.yaml"])
@@ -37,8 +37,7 @@ def test_an_experiment(tmp_path, name):
     # This experiment names two ONNX files that the user has to provide.
     without_files = "networks: {hitnet: null, hitnet_int8: null}" if name == "released/transfer" else ""
     (tmp_path / "mine.yaml").write_text(f"experiment: {name}\n{without_files}")
-    # The stored errors of `guard` belong to an earlier guard, and must not be reused for the present one.
-    check(tmp_path, "mine.yaml", is_stored_current=name != "guard")
+    check(tmp_path, "mine.yaml")
 
 
 @pytest.mark.parametrize("name", TEMPLATES)

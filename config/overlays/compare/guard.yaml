@@ -1,5 +1,5 @@
-# Four pretrained networks with a guard, on the test frames of the experiment `compare`. The attacks on the guards
-# continue until they converge or reach their limit.
+# Four pretrained networks with a guard, on the test frames of the experiment `compare`. All face the SUPs of three
+# long attacks on the guarded AnyNet.
 # The experiment `worst` has the other three networks without a guard.
 #   snakemake --cores all --config experiment=guard
 
@@ -31,15 +31,22 @@ sups:
     each_network: null
     each_network_stripes: null
     each_network_tall: null
+    each_network_scene_stripes: null
+    nvresnet2d_scene_stripes: &stripes {network: nvresnet2d, stripes: wide, transfer: false, seeds: [0]}
+    anynet_guarded_scene_stripes: {<<: *stripes, network: anynet_guarded}
+    rtstereonet_guarded_scene_stripes: {<<: *stripes, network: rtstereonet_guarded}
+    nvresnet2d_guarded_scene_stripes: {<<: *stripes, network: nvresnet2d_guarded}
     nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false, seeds: [0]}
     # All guards have the same fallback, so the SUP of one is a candidate against the others.
-    anynet_guarded_tall: &converged
+    anynet_guarded_tall: &long
       network: anynet_guarded
       sizes: [tall64]
       training: {dataset: attack_pairs, split: train}
       steps: null
+      continued_steps: 10000  # keeps a seed within half an hour on a CPU; on a GPU, omit it
       seeds: [0, 1, 2]
-    rtstereonet_guarded_tall: {<<: *converged, network: rtstereonet_guarded}
-    # The limits keep these two within hours on a CPU. On a GPU, omit `continued_steps`.
-    nvresnet2d_guarded_tall: {<<: *converged, network: nvresnet2d_guarded, continued_steps: 6000}
-    psmnet_guarded_tall: {<<: *converged, network: psmnet_guarded, seeds: [0], continued_steps: 3200}
+    # These are not stored. Each seed takes from half an hour to several hours on a CPU.
+    # rtstereonet_guarded_tall: {<<: *long, network: rtstereonet_guarded}
+    # nvresnet2d_guarded_tall: {<<: *long, network: nvresnet2d_guarded}
+    # psmnet_guarded_scene_stripes: {<<: *stripes, network: psmnet_guarded}
+    # psmnet_guarded_tall: {<<: *long, network: psmnet_guarded}
