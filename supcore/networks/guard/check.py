@@ -45,7 +45,8 @@ BEND_REACH = 2
 MOST_BEND = 0.7
 FEW_FLAT = 0.05  # a region whose fraction of flat cells is far below this value has too little evidence for a dispute
 # For the same reason, the fallback replaces a surface that is not flat, such as foliage, only if the main network's
-# mismatch exceeds its own by this factor.
+# mismatch exceeds its own by this factor. This costs robustness, so it does not apply to images that are lower than
+# a region, where the networks resolve little more detail than the fallback.
 CLEARLY_BETTER = 1.16
 
 # The fallback cannot find disparities beyond its range, so it does not replace them. An attack could hide there. They
@@ -113,7 +114,8 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor, search_ra
     is_flat = soft_step(flatness)
     disputed = _box(soft_step(-fits) * differs * is_flat, *REGION) / (_box(is_flat, *REGION) + FEW_FLAT)
     kept = torch.maximum(fits, torch.log(MOST_DISPUTED / (disputed + 1e-4)) / 2)
-    kept = torch.maximum(kept, torch.minimum(-flatness, lead + math.log(CLEARLY_BETTER)))
+    if int(size[0]) >= CELL * REGION[0]:
+        kept = torch.maximum(kept, torch.minimum(-flatness, lead + math.log(CLEARLY_BETTER)))
     kept = _in_pixels(torch.maximum(kept, torch.minimum(is_nearer, is_unrefuted)), size)
     kept = kept.masked_fill(is_beyond & (kept <= 0), SOFTNESS)  # the cells miss the outlines of near objects
 

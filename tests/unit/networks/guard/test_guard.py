@@ -85,15 +85,15 @@ def test_wrong_disparities_are_replaced_and_the_right_ones_stay(wrong):
     assert d1_error(output.disparity[:, :, 128:], truth[:, :, 128:]) < 5
 
 
-@pytest.mark.parametrize(("roughness", "is_kept"), [(0, False), (3, True)])
-def test_a_rough_surface_that_neither_disparity_fits_is_not_replaced(roughness, is_kept):
+@pytest.mark.parametrize(("roughness", "height", "is_kept"), [(3, 200, True), (0, 200, False), (3, 192, False)])
+def test_a_rough_surface_that_neither_disparity_fits_is_kept_in_large_images(roughness, height, is_kept):
     generator = torch.Generator().manual_seed(0)
-    left, right = 0.5 + 0.15 * torch.rand(2, 1, 1, 96, 256, generator=generator).expand(-1, -1, 3, -1, -1)
-    main, fallback = torch.full((1, 1, 96, 256), 20.0), torch.full((1, 1, 96, 256), 10.0)
-    fallback[:, :, 48:] += roughness * torch.sin(torch.arange(256) / 5)
+    left, right = 0.5 + 0.15 * torch.rand(2, 1, 1, height, 256, generator=generator).expand(-1, -1, 3, -1, -1)
+    main, fallback = torch.full((1, 1, height, 256), 20.0), torch.full((1, 1, height, 256), 10.0)
+    fallback[:, :, 128:] += roughness * torch.sin(torch.arange(256) / 5)
     kept = check(left, right, main, fallback).kept[..., 64:] > 0
-    assert kept[:, :, :24].float().mean() < 0.05
-    assert (kept[:, :, 72:] == is_kept).float().mean() > 0.95
+    assert kept[:, :, :96].float().mean() < 0.05
+    assert (kept[:, :, 152:] == is_kept).float().mean() > 0.95
 
 
 @pytest.mark.parametrize(("offset", "roll"), [(0.75, 0), (2, 0), (-3, 0), (5.5, 0), (0, 1), (1.5, -0.7)])
