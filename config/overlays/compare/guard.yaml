@@ -36,6 +36,7 @@ sups:
     anynet_guarded_scene_stripes: {<<: *stripes, network: anynet_guarded}
     rtstereonet_guarded_scene_stripes: {<<: *stripes, network: rtstereonet_guarded}
     nvresnet2d_guarded_scene_stripes: {<<: *stripes, network: nvresnet2d_guarded}
+    psmnet_guarded_stripes: {<<: *stripes, network: psmnet_guarded, stripes: quick}
     nvresnet2d_tall: {network: nvresnet2d, sizes: [tall64], transfer: false, seeds: [0]}
     # All guards have the same fallback, so the SUP of one is a candidate against the others.
     anynet_guarded_tall: &long
@@ -48,5 +49,4 @@ sups:
     # These are not stored. Each seed takes from half an hour to several hours on a CPU.
     # rtstereonet_guarded_tall: {<<: *long, network: rtstereonet_guarded}
     # nvresnet2d_guarded_tall: {<<: *long, network: nvresnet2d_guarded}
-    # psmnet_guarded_scene_stripes: {<<: *stripes, network: psmnet_guarded}
     # psmnet_guarded_tall: {<<: *long, network: psmnet_guarded}

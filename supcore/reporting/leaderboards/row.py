@@ -323,6 +323,8 @@ def reservations(row: BenchmarkResult) -> list[str]:
     """Return sentences that explain why the worst error may be greatly underestimated."""
     if row["warnings"]:
         return list(row["warnings"])
+    if row["white_box"] is None and "effort" not in row:  # unlike the benchmark, a workflow run may omit that attack
+        return ["The run has no white-box SUP for this network."]
     if row["white_box"] is None:
         return ["The network provides no gradients, so it was not tested with a white-box SUP."]
     if row.get("effort", 1) < 1:

@@ -99,7 +99,7 @@ def test_a_transfer_table_without_its_metadata_has_every_source_and_says_what_is
 def test_a_stored_run_is_ranked_as_its_stored_ranking(tmp_path, experiment):
     folder = SHIPPED / "reference_results" / experiment
     stored = pd.read_csv(folder / "ranking.csv").query("metric == 'd1'")
-    supcore("leaderboard", folder / "transfer.csv", "-o", tmp_path / "board.csv")
+    assert "no gradients" not in supcore("leaderboard", folder / "transfer.csv", "-o", tmp_path / "board.csv")
     columns = ["target", "rank", "white_box", "transfer", "worst"]
     board = pd.read_csv(tmp_path / "board.csv")
     pd.testing.assert_frame_equal(board[columns], stored[columns].reset_index(drop=True), check_dtype=False)

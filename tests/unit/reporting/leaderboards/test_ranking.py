@@ -83,7 +83,7 @@ def test_worst_is_the_strongest_seed_with_its_own_interval():
         (3.1, 2.0, None),  # an honest network that hardly any SUP changes
         (20.0, 23.0, "less effective than plain stripes"),
         (20.0, 21.9, None),  # within the intervals, which are ± 1
-        (None, 20.0, "provides no gradients"),
+        (None, 20.0, "has no white-box SUP"),
     ],
 )
 def test_a_network_that_hides_its_gradient_stands_below_the_others(white_box, stripes, warning):
