@@ -44,7 +44,6 @@ sups:
       sizes: [tall64]
       training: {dataset: attack_pairs, split: train}
       steps: null
-      continued_steps: 10000  # keeps a seed within half an hour on a CPU; on a GPU, omit it
       seeds: [0, 1, 2]
     # These are not stored. Each seed takes from half an hour to several hours on a CPU.
     # rtstereonet_guarded_tall: {<<: *long, network: rtstereonet_guarded}
