@@ -44,6 +44,7 @@ sups:
       sizes: [tall64]
       training: {dataset: attack_pairs, split: train}
       steps: null
+      continued_steps: 19000  # the default ends seed 0 one round earlier
       seeds: [0, 1, 2]
     # These are not stored. Each seed takes from half an hour to several hours on a CPU.
     # rtstereonet_guarded_tall: {<<: *long, network: rtstereonet_guarded}
