@@ -24,30 +24,16 @@ worst:
 guard:
   about: Four pretrained networks with a guard, under long attacks on the guarded AnyNet
   data: none; KITTI 2015 and 190 further KITTI pairs to recompute it
-  time: 1 minute; 2 hours to recompute it
+  time: 1 minute; 3 hours to recompute it
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/guard.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 
 defense_kitti:
-  about: The method of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
+  about: The method of `supcore defend` on AnyNet, with three seeds
   data: KITTI raw and 2015
   time: 2 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml]
-  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
-
-defense_kitti/nvresnet2d:
-  about: The same method on ResNet-18 2D, attacked in the same way
-  data: KITTI raw and 2015
-  time: 3 hours
-  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_nvresnet2d.yaml]
-  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
-
-defense_kitti/driving_stereo:
-  about: The same method on AnyNet, with additional pairs from another camera
-  data: KITTI raw and 2015, DrivingStereo
-  time: 40 minutes
-  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_driving.yaml]
-  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 
 rig:
   about: Six stereo methods under simulated faults of the right camera
@@ -69,6 +55,13 @@ paper_psmnet_longer:
   time: 1 hour
   files: [paper.yaml, overlays/paper/psmnet.yaml, overlays/paper/psmnet_longer.yaml, overlays/frames/kitti_raw.yaml, ../reference_results/paper_psmnet/measured.yaml]
   makes: [tables/transfer.csv]
+
+gpu/clip:
+  about: The paper's optimizer on the same PSMNet
+  data: KITTI 2015 and 190 further KITTI pairs
+  time: 6 minutes on a GPU
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/clip.yaml]
+  makes: [tables/transfer.csv, tables/overlap.csv]
 
 distilled:
   about: The paper's table and claims 5 and 6 on the bundled distilled networks

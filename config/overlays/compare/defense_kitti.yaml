@@ -1,8 +1,8 @@
-# AnyNet and RTStereoNet, fine-tuned three times with the method of `supcore defend`, and attacked with the template
-# `compare` and the benchmark. The recipes contain the defaults of the command, and use no ground truth.
+# AnyNet, fine-tuned three times with the method of `supcore defend`, and attacked. The recipe contains the
+# defaults of the command, and uses no ground truth.
 #   snakemake --cores all --config experiment=defense_kitti
 
-benchmark: supcore benchmark 5
+mode: corrected
 
 datasets:
   kitti_raw:
@@ -14,26 +14,20 @@ networks:
   raft_small: null
   anynet: null
   rtstereonet: null
-  # The first entry of each network also defines the pretrained weights, from which all of its recipes start.
+  # The first entry also defines the pretrained weights, from which the recipe starts.
   anynet_alternating0:
     architecture: anynet
     weights: {tuned: {finetune: anynet_alternating, seed: 0}, pretrained: {registry: kitti15}}
   anynet_alternating1: {architecture: anynet, weights: {tuned: {finetune: anynet_alternating, seed: 1}}}
   anynet_alternating2: {architecture: anynet, weights: {tuned: {finetune: anynet_alternating, seed: 2}}}
-  rtstereonet_alternating0:
-    architecture: rtstereonet
-    weights: {tuned: {finetune: rtstereonet_alternating, seed: 0}, pretrained: {registry: kitti15}}
-  rtstereonet_alternating1: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_alternating, seed: 1}}}
-  rtstereonet_alternating2: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_alternating, seed: 2}}}
 
 finetuning:
-  anynet_alternating: &alternating
+  anynet_alternating:
     start: {network: anynet_alternating0, weights: pretrained}
     datasets:
       - {dataset: kitti2015, split: train}
-      - {dataset: kitti2015, split: validation}
       - {dataset: kitti_raw, split: train}
-    validation: {dataset: kitti2015, split: validation}  # for the closing check; these pairs are also trained on
+    validation: {dataset: kitti2015, split: validation}  # for the closing check
     image_size: [256, 640]
     crop_size: [128, 320]
     augmentation: {vertical_flip: 0, color: 0, view_color: 0}
@@ -45,15 +39,16 @@ finetuning:
     steps: 4000
     learning_rate: 0.006
     alternating: {ground_truth: false}
-  rtstereonet_alternating:
-    <<: *alternating
-    start: {network: rtstereonet_alternating0, weights: pretrained}
-    learning_rate: 0.008
 
 sups:
   weights: [tuned]
   epsilons: [0.02]
-  epsilon_seeds: null  # one seed, as in the template
+  epsilon_seeds: null  # one seed per training run
+  steps: null
+  sources:
+    # Tall tiles include the square ones, and the wide search includes the quick one.
+    each_network: null
+    each_network_stripes: null
 
 evaluation:
   datasets:

@@ -261,9 +261,8 @@ def test_the_check_is_shortened_only_after_a_trial():
     assert 1 < trial.pauses < efforts.pauses
 
 
-@pytest.mark.parametrize("experiment", ["defense_kitti", "defense_kitti/nvresnet2d"])
-def test_the_recipes_of_the_experiment_are_the_defaults(experiment):
-    plan = plan_of(*RUNS[experiment])
+def test_the_recipes_of_the_experiment_are_the_defaults():
+    plan = plan_of(*RUNS["defense_kitti"])
     for network in plan.networks:
         recipe = plan.recipe(network, "tuned")
         count = sum(weight.numel() for weight in build_network(plan.architecture(network)).parameters())
