@@ -384,7 +384,8 @@ def test_a_terminal_tells_the_weights_and_the_function_of_a_tested_network():
 
 
 def test_a_terminal_and_the_notes_tell_two_sets_of_weights_of_one_network_apart():
-    (row, *_) = merged_leaderboard([REPOSITORY / "reference_results/benchmark/open_data.json"])
+    rows = merged_leaderboard([REPOSITORY / "reference_results/benchmark/open_data.json"])
+    (row,) = (row for row in rows if row["target"] == "psmnet")
     both = [row | {"target": f"psmnet ({name})", "weights": name, "doubts": ["odd"]} for name in ("kitti12", "kitti15")]
     names = ["PSMNet (kitti12)", "PSMNet (kitti15)"]
     assert list(table_for_terminal(both, [], 100)["network"][:2]) == [f"* {name}" for name in names]
