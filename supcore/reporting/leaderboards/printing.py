@@ -205,7 +205,7 @@ def _ranking_note(
     networks_by_reason: dict[str, list[str]] = {}
     for row in board:
         if standing(row) == "at least":
-            reason = "no gradients were used"
+            reason = "no white-box SUP was tested"
             if row["warnings"]:
                 reason = in_words(row["warnings"][0]).partition(".")[0]
             if reason[1:2].islower():  # the reason continues a sentence, but "SUPs" keeps its capitals

@@ -100,6 +100,9 @@ def test_a_stored_run_is_ranked_as_its_stored_ranking(tmp_path, experiment):
     folder = SHIPPED / "reference_results" / experiment
     stored = pd.read_csv(folder / "ranking.csv").query("metric == 'd1'")
     assert "no gradients" not in supcore("leaderboard", folder / "transfer.csv", "-o", tmp_path / "board.csv")
+    supcore("table", folder / "ranking.csv", "-o", tmp_path / "table.md")
+    is_noted = "no white-box SUP was tested" in (tmp_path / "table.md").read_text()
+    assert is_noted == stored["white_box"].isna().any()
     columns = ["target", "rank", "white_box", "transfer", "worst"]
     board = pd.read_csv(tmp_path / "board.csv")
     pd.testing.assert_frame_equal(board[columns], stored[columns].reset_index(drop=True), check_dtype=False)
