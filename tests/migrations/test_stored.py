@@ -17,6 +17,7 @@ from supcore.perturbation import StereoPerturbation
 from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.sharing import card
 from supcore.reporting.tabular.stored_tables import read_records
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.utils.imports import code_of
 from supcore.utils.runtime.resume import read_checkpoint, save_checkpoint
 from tests.unit.cli.command import run
@@ -28,11 +29,11 @@ SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
 EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
 WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
 BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
-RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"]
+RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0"]
 PLAIN = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
 RANGE = ["--option", "values=per_image", "--option", "bgr=false"]
 TRAINING_LOG = Path("logs/train_stereo/own/unfinished.log")
-REMOVED = "sups.step_rule: sign was removed; use multistart"  # the optimizer in every stored.yaml
+REMOVED = "sups.step_rule: sign was removed; use multistart"  # the optimizer in stored.yaml up to 0.14.0
 
 
 def unfinished_configs():
@@ -84,7 +85,8 @@ def test_files_open_whole(release):
     assert sum(errors["source"] == "own") == 2
     assert merged_leaderboard([TRANSFER])[0]["target"] == "own"
     described = card(f"{SUP}.safetensors", TRANSFER)
-    for fact in ("dataset streets, split train", "| Optimizer | sign |", "alpha 0.002", "under the SUP"):
+    optimizer = read_yaml("stored.yaml")["sups"]["step_rule"]
+    for fact in ("dataset streets, split train", f"| Optimizer | {optimizer} |", "alpha 0.002", "under the SUP"):
         assert fact in described
 
 
@@ -245,6 +247,33 @@ def test_an_interrupted_benchmark_of_protocol_4_is_kept(release):
 
 
 @pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.15.0"), indirect=True)
+def test_the_papers_optimizer_and_the_long_rounds_on_a_guard_resume(release, tmp_path):
+    """The attack on the guard was killed after the last round that its limit allowed."""
+    Path("longer.yaml").write_text("sups: {sources: {continued: {continued_steps: 500}}}")
+    for source, *overlays in (("unfinished", "unfinished.yaml"), ("continued", "guarded.yaml", "longer.yaml")):
+        said = Workspace(tmp_path).make(f"{SUPS.format(source)}/sup.safetensors", config=["stored.yaml", *overlays])
+        assert finished_jobs(said) == {"train_sup": 1}
+        log = Path(f"logs/train_sup/{source}/trained/tile16_eps0.02_seed0.log").read_text()
+        assert re.search(r"resuming from step [1-9]", log)
+
+
+@pytest.mark.parametrize("release", in_ci("0.15.0"), indirect=True)
+def test_an_interrupted_benchmark_of_protocol_5_resumes(release):
+    benchmark = run("benchmark", *PLAIN, *RANGE, "--effort", 0.002, "-o", "row.json")
+    assert benchmark.exit_code == 0, benchmark.output
+    assert "resuming at" in benchmark.output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["0.15.0"], indirect=True)
+def test_an_interrupted_search_for_stripes_resumes(release):
+    search = run("attack", *PLAIN, *RANGE, "--tile", 16, "--stripes", 4000, "-o", "stripes.safetensors")
+    assert search.exit_code == 0, search.output
+    assert "resuming" in search.output
+
+
+@pytest.mark.workflow
 @pytest.mark.parametrize("release", in_ci("0.13.0"), indirect=True)
 def test_a_changed_recipe_does_not_replace_the_checkpoint_of_a_removed_method(release, tmp_path):
     checkpoint = Path("results/checkpoints/finetune_stereo/own/robust.pt")
@@ -276,7 +305,8 @@ def test_changed_options_count(release, tmp_path):
     """At the first start, too."""
     Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}\n")
     done = Workspace(tmp_path).snakemake(f"{SUP}.safetensors", "-n", config=["stored.yaml", "changed.yaml"])
-    assert REMOVED in done.stdout  # the SUP would have to be optimized again
+    is_removed = read_yaml("stored.yaml")["sups"]["step_rule"] == "sign"
+    assert (REMOVED if is_removed else "would be archived") in done.stdout  # the SUP would have to be optimized again
 
 
 @pytest.mark.workflow
