@@ -16,7 +16,7 @@ if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
     gc.set_threshold(200_000)
 
 # Keep this version equal to the one in pyproject.toml. Package metadata is unavailable with `--sdm conda`.
-__version__ = "0.15.0"
+__version__ = "0.16.0.dev0"
 
 # The public names are listed in `__init__.pyi`, and imported on first use, so that planning a run needs no PyTorch.
 __getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)
