@@ -14,7 +14,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.networks.guard.check import soft_step
+from supcore.networks.guard.margins import soft_step
 
 REACH = 7  # rows that are searched in each direction; offsets of up to 6 rows are found
 PATCH = 8  # the side of a patch, in the shrunk images

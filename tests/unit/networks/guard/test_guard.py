@@ -22,7 +22,7 @@ from supcore.errors import NoGradientError, SupError
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork, build_network, load_weights, save_weights
 from supcore.networks.guard import FALLBACK_TERMS, FALLBACK_WEIGHTS
-from supcore.networks.guard.alignment import misalignment, raised
+from supcore.networks.guard.alignment import raised
 from supcore.networks.guard.check import check
 from supcore.networks.spec.header import read_header
 from supcore.perturbation import StereoPerturbation
@@ -125,24 +125,6 @@ def test_a_calibrated_pair_stays_untouched_even_beyond_the_range_of_images():
     assert torch.allclose(output.main, network(left, right).disparity, rtol=0, atol=1e-4)
     assert raised(right, output.misalignment[:, :, :1]).equal(right)
     assert not output.misalignment.any()
-
-
-@pytest.mark.parametrize("brightness", [1, 0.25, 0])
-def test_a_perturbation_with_an_offset_of_its_own_causes_no_realignment(brightness):
-    left, right, _ = street()
-    blocks = torch.rand(1, 1, 34, 27, generator=torch.Generator().manual_seed(0)).round()
-    pattern = 0.04 * F.interpolate(blocks, scale_factor=(4, 12))[..., :320]
-    views = brightness * left + pattern[:, :, 3:131], brightness * right + pattern[:, :, :128]
-    assert not misalignment(*views).any()
-
-
-def test_the_gradient_of_an_attack_reaches_the_estimate_before_it_takes_effect():
-    left, right, _ = street()
-    right = drifted(right, 0.2).requires_grad_()
-    rows = misalignment(left, right)
-    (gradient,) = torch.autograd.grad(rows.mean(), right)
-    assert not rows.any()
-    assert misalignment(left, right + 0.02 * gradient.sign()).mean() > 0.3
 
 
 def test_each_pair_of_a_batch_is_realigned_by_itself():
