@@ -109,7 +109,7 @@ include: f"{TOP}/rules/aliases.smk"
 CALL.apply_site_resources(uses_gpus=bool(GPUS))
 
 # Work that happens outside of jobs: validation, downloads before the first job, and console messages.
-PREPARATION = Preparation(CALL, PLANNER, STUDIES, kept_errors, CLASS_MAPS)
+PREPARATION = Preparation(CALL, PLANNER, STUDIES, kept_errors, CLASS_MAPS, DEVICE_NOTE)
 CALL.after_planning(PREPARATION.after_planning)
 
 

@@ -28,9 +28,18 @@ properties:
     minimum: 0
     default: 0
   device:
-    description: Device on which networks run.
-    enum: [cpu, cuda]
-    default: cpu
+    description: >-
+      Device on which networks run. `auto` keeps the device of existing results, and otherwise uses a GPU if there
+      is one.
+    enum: [auto, cpu, cuda]
+    default: auto
+  breadth:
+    description: >-
+      Effort of attacks without `steps` and of the benchmark, like `--breadth`. The default is 1 on a CPU, and 2 on a
+      GPU.
+    type: [integer, "null"]
+    minimum: 1
+    maximum: 8
   threads:
     description: >-
       CPU threads per job that runs a network. They affect rounding, so a lower `--cores` does not reduce them.
@@ -247,6 +256,7 @@ properties:
             batch: {$ref: "#/properties/sups/properties/batch"}
             steps: {$ref: "#/properties/sups/properties/steps"}
             continued_steps: {$ref: "#/properties/sups/properties/continued_steps"}
+            breadth: {$ref: "#/properties/breadth"}
             further_steps: {$ref: "#/properties/sups/properties/further_steps"}
             store_clean: {$ref: "#/properties/sups/properties/store_clean"}
             checkpoint_every: {$ref: "#/properties/sups/properties/checkpoint_every"}
@@ -364,8 +374,8 @@ properties:
     properties:
       batch:
         description: >-
-          Pairs per forward pass; by default 1 on a CPU, and as many as suit the network on a GPU. On a GPU, changing it
-          recomputes no result.
+          Pairs per forward pass of a built-in network; by default 1 on a CPU, and as many as suit the network on a GPU.
+          Other networks receive single pairs. On a GPU, changing it recomputes no result.
         $ref: "#/$defs/batch"
       metrics:
         description: Metrics in addition to D1 and EPE. `bad1` is the percentage of errors above 1 px.

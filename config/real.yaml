@@ -6,7 +6,7 @@
 
 mode: corrected
 seed: 0
-device: cpu
+device: auto  # a GPU if there is one
 threads: 1
 precision: auto  # SUPs in bfloat16 where the processor or GPU is fast at it
 keep_in_memory: true

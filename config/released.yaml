@@ -8,7 +8,7 @@
 
 mode: corrected  # every network as it was trained: PSMNet with align_corners, ResNet-18 2D with the fitted factor
 seed: 0
-device: cpu
+device: auto  # a GPU if there is one
 threads: 1
 precision: auto  # SUPs in bfloat16 where the processor or GPU is fast at it
 keep_in_memory: true

@@ -1,12 +1,12 @@
 # Miniatures of four designs, with three training seeds each, are trained on synthetic scenes by the demo's recipe and
-# attacked with their own and each other's SUPs. Takes minutes on a GPU (`device: cuda`) and several hours on two cores.
+# attacked with their own and each other's SUPs. Takes minutes on a GPU and several hours on two cores.
 #
 # This does not test the paper's design: with five blocks, psmnet_deform25 has 5 deformable convolutions, and
 # psmnet_deform6 has 2. config/overlays/robust_design/full_depth.yaml has all 25.
 
 mode: corrected
 seed: 0
-device: cpu
+device: auto  # a GPU if there is one
 threads: 1
 keep_in_memory: true
 image_size: [64, 128]

@@ -4,7 +4,7 @@
 # Add -n to the command to list the jobs and the expected run time. After the run, open results/index.html.
 
 mode: corrected  # runs each network as it was trained; to check the paper's numbers, use `as_published`
-device: cpu  # or `cuda`
+device: auto  # a GPU if there is one; or `cpu` or `cuda`
 threads: 1  # per job, such as 4; jobs run in parallel on all cores
 # precision: auto  # optimizes SUPs in bfloat16 where that is faster; errors are always measured in float32
 image_size: [256, 640]  # height and width, as in the paper

@@ -4,7 +4,7 @@
 
 mode: corrected
 image_size: [256, 512]  # height and width that all pairs are resized to
-device: cpu  # or cuda
+device: auto  # a GPU if there is one; or cpu or cuda
 
 pathvars:  # output folders
   results: results/own_pairs

@@ -23,6 +23,9 @@ from tests.toy_network import build_toy
 # Before any test imports ONNX Runtime, whose official builds would report to their maker.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
 
+# Stored numbers and bytes are those of a CPU, also on a machine with a GPU. Tests marked `gpu` choose for themselves.
+os.environ["SUPCORE_AUTO_DEVICE"] = "cpu"
+
 # Hundreds of processes would compile the package again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
@@ -85,6 +88,13 @@ SMALL = {
 def _published_names():
     """The miniatures of a run that an earlier test has printed are not those of this one."""
     print_miniatures({})
+
+
+@pytest.fixture(autouse=True)
+def _free_choice_of_device(request):
+    """In a test marked `gpu`, the device `auto` means what it means for users."""
+    if request.node.get_closest_marker("gpu"):
+        request.getfixturevalue("monkeypatch").delenv("SUPCORE_AUTO_DEVICE")
 
 
 @pytest.fixture(autouse=True)

@@ -173,9 +173,13 @@ def benchmark(
     options = options_of_each(tested, network_arguments.pop("options"))
     models = []
     doubts_of_models = []
-    for network, weights in tested:
+    checkpoints = _checkpoints(output, len(tested), protocol)
+    for (network, weights), checkpoint in zip(tested, checkpoints, strict=True):
+        arguments: dict[str, Any] = network_arguments | {
+            "device": _resuming_device(network_arguments["device"], checkpoint)
+        }
         with noting_doubts() as doubts:
-            models.append(chosen_network(network, weights, options[network], **network_arguments))
+            models.append(chosen_network(network, weights, options[network], **arguments))
         doubts_of_models.append(doubts)
 
     # Select the pairs: a dataset or the user's pairs at a common size, or else the demo's street scenes.
@@ -201,7 +205,6 @@ def benchmark(
     if output and not is_streaming():
         reserve(output)
     test = partial(verdict_on, seed=seed, effort=effort, proofs=proofs)
-    checkpoints = _checkpoints(output, len(models), protocol)
     for retired in LAST_RELEASES:
         for checkpoint in filter(os.path.isfile, _checkpoints(output, len(models), retired)):
             log_line(f"{retired_run_note(checkpoint, retired)}. The file is kept, and a new run begins.")
@@ -253,6 +256,16 @@ def benchmark(
     _print(results, f"{measured} of {height}x{width}, with perturbations optimized on {attacked}")
 
 
+def _resuming_device(device: str, checkpoint: Path) -> str:
+    """Return ``cpu`` instead of ``auto`` if the run was begun on the CPU, because another device would start over."""
+    from supcore.utils.runtime.resume import unfinished_job
+
+    with suppress(SupError):  # the benchmark reports a damaged checkpoint
+        if device == "auto" and unfinished_job(checkpoint).get("device") == "cpu":
+            return "cpu"
+    return device
+
+
 def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
     """Return each network's checkpoint path: next to the output file, or in the cache if there is no output file."""
     from supcore.networks.loading.pretrained import default_cache
@@ -262,6 +275,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
         ignored = ("output", "protocol", "effort", "pool", "training_data", "recipe")
         parameters = click.get_current_context().params
         arguments = {name: str(value) for name, value in parameters.items() if name not in ignored}
+        arguments["device"] = arguments["device"].replace("auto", "cpu")  # the default up to 0.14.0
         command = hashlib.sha256(ascii([Path.cwd(), sorted(arguments.items())]).encode()).hexdigest()
         output = default_cache() / f"benchmark-{command[:16]}"
     # Each protocol has its own files, so that no run replaces the checkpoint of another protocol.

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import click
 
-from supcore.cli.common.options import PATH, check_device, examples
+from supcore.cli.common.options import PATH, chosen_device, examples
 from supcore.cli.common.streams import pluralize
 
 SIZES = ["256x640", "256x256"]  # the image sizes for which reference values are stored
@@ -102,7 +102,7 @@ def _print(lines: dict[str, str]) -> None:
     "values.",
 )
 @click.option("--cache", type=PATH, help="Folder for downloaded files. [default: ~/.cache/supcore]")
-@click.option("--device", default="cpu", show_default=True, help="Device to compute on: cpu or cuda.")
+@click.option("--device", default="auto", show_default=True, help="Device to compute on: auto, cpu or cuda.")
 def doctor(
     networks: tuple[str, ...], everything: bool, size: str, weights: str | None, cache: Path | None, device: str
 ) -> None:
@@ -124,7 +124,7 @@ def doctor(
     unknown = sorted(set(networks) - set(NETWORKS))
     if unknown:
         raise click.BadParameter(f"unknown network {', '.join(unknown)}; known: {', '.join(NETWORKS)}")
-    check_device(device)
+    device = chosen_device(device)
     fix_arithmetic(torch.get_num_threads())
 
     # The networks to check at full size. None selects all networks.

@@ -288,11 +288,16 @@ class Invocation:
         return bool(self._workflow.execution_settings.keep_going)
 
     @property
+    def deploys_software(self) -> bool:
+        """Whether jobs run in a conda environment or a container of their own."""
+        methods = {method.name for method in self._workflow.deployment_settings.deployment_method}
+        return not methods.isdisjoint(["CONDA", "APPTAINER"])
+
+    @property
     def _jobs_share_environment(self) -> bool:
         """Whether jobs run locally in this process's Python environment, or would do so outside of a dry run."""
-        methods = {method.name for method in self._workflow.deployment_settings.deployment_method}
         is_local = self._workflow.local_exec and self.options._executor in (None, "local")
-        return bool(is_local and methods.isdisjoint(["CONDA", "APPTAINER"]))
+        return bool(is_local and not self.deploys_software)
 
     def local_limit(self, resource: str) -> int | None:
         """Return the total amount of a resource available to local jobs; None if unlimited or on a cluster."""

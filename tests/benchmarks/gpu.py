@@ -62,7 +62,6 @@ def main() -> None:
     parser.add_argument("--wait-for", type=Path, help="time nothing before this file exists")
     parser.add_argument("--output", type=Path, required=True)
     options = parser.parse_args()
-    os.environ.setdefault("SUPCORE_GPU_PASSES", "auto")
     logging.basicConfig(format="%(message)s")
     logging.getLogger("supcore").setLevel(logging.INFO)
 

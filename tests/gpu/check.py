@@ -66,7 +66,6 @@ class Part:
         # Parts change their working directory, and must still import this checkout.
         python_path = os.pathsep.join(filter(None, [str(REPOSITORY), os.environ.get("PYTHONPATH")]))
         environment = os.environ | {"PYTHONPATH": python_path, "PYTHONUNBUFFERED": "1", "NO_COLOR": "1"}
-        environment.setdefault("SUPCORE_GPU_PASSES", "auto")
         with self.log.open("wb") as log:
             self._process = subprocess.Popen(
                 self.command,

@@ -28,11 +28,6 @@ pytestmark = pytest.mark.gpu
 CAPTURED = sorted(NETWORKS.keys() - {"raft_small"})
 
 
-@pytest.fixture(autouse=True)
-def tuned(monkeypatch):
-    monkeypatch.setenv(VARIABLE, "auto")
-
-
 def graphs(passes):
     return sum(graph is not None for graph in passes._replays._graphs.values())
 

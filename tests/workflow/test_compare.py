@@ -129,7 +129,7 @@ def test_a_network_without_gradients_keeps_its_column_and_its_stripes_but_fails_
         ("epsilons: [0.02]", "epsilons: [0.02, 0.01, 0.005, 0.002]", 12),
         ("  seeds: [0]", "  seeds: [0, 1, 2]", 9),
         ("mode: corrected", "mode: as_published", 3),
-        ("device: cpu", "device: cuda", 3),
+        ("device: auto", "device: cuda", 3),
         ("# precision: auto", "precision: auto", 3),
         ("threads: 1", "threads: 4", 3),
     ],

@@ -5,6 +5,7 @@ them as up to date.
 """
 
 import contextlib
+import os
 import re
 import shutil
 
@@ -346,6 +347,17 @@ def test_the_order_of_networks_and_sources_changes_only_the_printed_tables(finis
     assert finished.rules(yaml.safe_load(yaml.safe_dump(finished.config))) == {"study_table"}
 
 
+@pytest.mark.promise
+def test_results_of_a_cpu_stay_current_where_auto_would_choose_a_gpu(finished, tmp_path, monkeypatch):
+    for program, code in (("sinfo", "echo gpu:a100:4"), ("sacct", "true"), ("sbatch", "false")):
+        (tmp_path / program).write_text(f"#!/bin/sh\n{code}\n")
+        (tmp_path / program).chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
+    monkeypatch.delenv("SUPCORE_AUTO_DEVICE")
+    config = finished.write(changed(finished.config, {"device": "auto"}))
+    assert not finished.workspace.plan(*finished.targets, "--workflow-profile", "slurm", config=config).rules
+
+
 def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
     command = ["run", "-n", TABLE, "--configfile", finished.write(changed(finished.config, {"seed": 2}))]
     said = forked_snakemake(finished.workspace.folder, command, main=supcore).stdout
@@ -356,8 +368,8 @@ def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
 
 
 @pytest.mark.slow
-def test_keys_that_count_only_beside_others(finished):
-    """Threads and the batch of evaluations do not on a GPU; the distance of checkpoints does if the best step is kept.
+def test_keys_that_count_only_beside_others(finished, monkeypatch):
+    """Threads and the batch do not on a GPU; the distance of checkpoints does where the best step is kept.
 
     The last test, because it marks the results as made so.
     """
@@ -365,3 +377,5 @@ def test_keys_that_count_only_beside_others(finished):
     finished.mark(other)
     assert finished.rules(changed(other, {"threads": 2, "evaluation__batch": 3})) == set()
     assert finished.rules(changed(other, {"sups__checkpoint_every": 1})) == {"train_sup"}
+    monkeypatch.delenv("SUPCORE_AUTO_DEVICE")
+    assert finished.rules(changed(other, {"device": "auto"})) == set(), "even without a GPU"

@@ -7,6 +7,7 @@ import shutil
 import pytest
 import yaml
 
+from supcore.utils.runtime.resume import save_checkpoint
 from tests.unit.cli.command import PAIR, TOY, run
 from tests.workflow.conftest import FINETUNING, REPOSITORY, TRAINING
 
@@ -214,16 +215,6 @@ def test_only_a_users_module_asks_the_cluster_for_a_gpu_to_store_its_weights(wor
     }
 
 
-def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, tmp_path, monkeypatch):
-    (tmp_path / "nvidia-smi").write_text("#!/bin/sh\necho 'GPU 0: Card'\n")
-    (tmp_path / "nvidia-smi").chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
-    for visible, count in {"-1": 0, "0": 1}.items():
-        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
-        assert run("evaluate", *TOY, *PAIR, "--corruption", "jpeg").stderr.count("add --device cuda") == count
-    assert "add device=cuda to --config" in workspace.make(SUP, "--dry-run", "--config", "seed=1")
-
-
 @pytest.fixture
 def listed_gpu(tmp_path, monkeypatch):
     """A stand-in for nvidia-smi lists a GPU with 24 GB, which PyTorch does not find."""
@@ -232,6 +223,33 @@ def listed_gpu(tmp_path, monkeypatch):
     (tmp_path / "nvidia-smi").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "99")
+
+
+@pytest.fixture
+def auto(workspace, monkeypatch):
+    """A configuration that leaves the choice of the device to the workflow."""
+    monkeypatch.delenv("SUPCORE_AUTO_DEVICE")
+    return workspace.changed_config(device="auto")
+
+
+@pytest.mark.usefixtures("listed_gpu")
+def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, auto, monkeypatch):
+    reason = "computes on the CPU, because the installed PyTorch does not find the GPU"
+    for visible, count in {"-1": 0, "99": 1}.items():
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+        assert run("evaluate", *TOY, *PAIR, "--corruption", "jpeg").stderr.count(reason) == count
+    assert reason in workspace.make(SUP, "--dry-run", config=auto)
+
+
+@pytest.mark.promise
+def test_auto_asks_a_cluster_for_gpus_unless_the_work_was_begun_on_a_cpu(workspace, site, auto):
+    def plan():
+        return workspace.make(SUP, "--dry-run", "--workflow-profile", "slurm", config=auto)
+
+    assert " gpu=1" in plan()
+    checkpoint = workspace.folder / "results/checkpoints/train_sup/psmnet/demo/tile32_eps0.02_seed0.pt"
+    save_checkpoint(checkpoint, {"job": {"identity": {"params": {"device": "cpu"}}}})
+    assert " gpu=1" not in plan()
 
 
 @pytest.mark.promise

@@ -176,9 +176,10 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
         click.option("--cache", type=PATH, help="Folder for downloaded files. [default: ~/.cache/supcore]"),
         click.option(
             "--device",
-            default="cpu",
+            default="auto",
             show_default=True,
-            help="Device to compute on: cpu, cuda, or a specific GPU such as cuda:1.",
+            help="Device to compute on: cpu, cuda, or a specific GPU such as cuda:1. auto selects a GPU if there is "
+            "one.",
         ),
         click.option(
             "--precision",
@@ -552,9 +553,7 @@ def chosen_network(
 
     # Set up the process in the same way as a workflow job.
     architecture = Architecture(network)
-    check_device(device)
-    if device == "cpu":
-        _tell_of_unused_gpu(is_onnx=architecture.is_onnx)
+    device = chosen_device(device, [network])
     use_full_float32()
     keep_freed_memory(of_any_size=only_predicts)
     context = click.get_current_context(silent=True)
@@ -590,6 +589,7 @@ def chosen_networks(
         **shared: the other arguments of :func:`chosen_network`.
     """
     options_by_network = options_of_each(networks, options)
+    shared["device"] = chosen_device(shared["device"], list(options_by_network))  # one device for all networks
     return [chosen_network(network, weights, options_by_network[network], **shared) for network, weights in networks]
 
 
@@ -608,29 +608,43 @@ def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[s
     return by_network
 
 
-def _tell_of_unused_gpu(*, is_onnx: bool) -> None:
-    """Print a hint if a GPU is available but unused. Each hint (for PyTorch or ONNX) is printed once per command."""
-    from supcore.workflow.jobs.gpu_slots import has_gpu
+def chosen_device(device: str, networks: Sequence[str] = ()) -> str:
+    """Check the value of ``--device``, and resolve ``auto`` for the networks with these names."""
+    import torch
 
+    from supcore.utils.runtime.device import driver_problem
+    from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, has_gpu
+
+    if device != "auto":
+        _check_device(device)
+        return device
+    if os.environ.get(AUTO_DEVICE) == "cpu":
+        return "cpu"
+    if torch.cuda.device_count() == 0:
+        return _cpu_because("the installed PyTorch does not find the GPU") if has_gpu() else "cpu"
+    if networks and all(Architecture(network).is_onnx for network in networks):
+        return _cpu_because("ONNX files cannot use the GPU; pass the network's PyTorch code instead")
+    problem = driver_problem()
+    return _cpu_because(problem) if problem else "cuda"
+
+
+def _cpu_because(reason: str) -> str:
+    """Explain, once per command, why a GPU stays unused. Return ``cpu``."""
     context = click.get_current_context(silent=True)
-    remedy = "add --device cuda"
-    if is_onnx:
-        remedy = "pass the network's PyTorch code and --device cuda, since ONNX files always run on the CPU"
-    if context is None or context.meta.get(remedy):
-        return
-    context.meta[remedy] = True
-    if has_gpu():
-        click.echo(f"This command runs on the CPU, although a GPU is available. To use the GPU, {remedy}", err=True)
+    if context is not None and not context.meta.get(reason):
+        context.meta[reason] = True
+        click.echo(f"This command computes on the CPU, because {reason}", err=True)
+    return "cpu"
 
 
-def check_device(device: str) -> None:
+def _check_device(device: str) -> None:
     """Raise ``SupError`` if the device name is invalid or PyTorch cannot use the device."""
     import torch
 
     from supcore.utils.runtime.device import driver_problem
 
     if not re.fullmatch(r"cpu|cuda(:\d+)?", device):
-        raise SupError(f"--device {device}: unknown; use cpu, cuda or cuda:1")
+        raise SupError(f"--device {device}: unknown; use auto, cpu, cuda or cuda:1")
     if device == "cpu":
         return
     _, _, number = device.partition(":")

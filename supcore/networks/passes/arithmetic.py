@@ -2,7 +2,7 @@
 
 A search only has to find a strong perturbation, whose error is then measured exactly. It may therefore use the matrix
 units of the GPU: in bfloat16 for PSMNet, DeepPruner and AANet, and in TensorFloat-32 for all others.
-This, CUDA graphs and compilation require ``SUPCORE_GPU_PASSES=auto``; by default, every pass is exact.
+``SUPCORE_GPU_PASSES=plain`` makes every pass exact, and disables CUDA graphs and compilation.
 """
 
 import os
@@ -29,7 +29,7 @@ def is_tuned(device: torch.device) -> bool:
     """Return whether passes on a device may use a lower precision, CUDA graphs and compilation."""
     if device.type != "cuda":
         return False
-    wish = os.environ.get(VARIABLE) or "plain"
+    wish = os.environ.get(VARIABLE) or "auto"
     if wish not in ("auto", "plain"):
         raise SupError(f"{VARIABLE}: {wish!r} is not one of auto, plain")
     return wish == "auto"

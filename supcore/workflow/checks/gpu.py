@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Sequence
+from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -27,20 +28,13 @@ def gpu_problem(jobs: Sequence[PlannedJob], limit: int | None = None) -> str | N
         One line with the remedy. None if no job needs a GPU, if the GPUs are usable, or if the check cannot be run.
     """
     needed = max(map(_needed_gpus, jobs), default=0)
-    if needed == 0 or find_spec("torch") is None:
+    if needed == 0:
+        return None
+    report = usable_gpus(None if limit is None else max(limit, needed))
+    if report is None:
         return None
 
-    # A subprocess frees PyTorch's memory when it exits, and avoids initializing CUDA in a process that forks.
-    script = Path(runtime.__file__).with_name("device.py")
-    command = [sys.executable, str(script)]
-    if limit is not None:
-        command.append(str(max(limit, needed)))
-    try:
-        done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=_TIMEOUT)
-        count, problem = json.loads(done.stdout.splitlines()[-1])
-    except OSError, subprocess.SubprocessError, ValueError, IndexError:
-        return None
-
+    count, problem = report
     if problem:
         return f"config key device: is 'cuda', but {problem}"
     if count == 0:
@@ -50,6 +44,24 @@ def gpu_problem(jobs: Sequence[PlannedJob], limit: int | None = None) -> str | N
             f"config key processes: is {needed}, but PyTorch finds {count} GPU(s); lower it, or make more GPUs visible"
         )
     return None
+
+
+@cache
+def usable_gpus(limit: int | None) -> tuple[int, str | None] | None:
+    """Return the number of GPUs that PyTorch finds, and why it cannot use the first ``limit``; None if unknown."""
+    if find_spec("torch") is None:
+        return None
+    # A subprocess frees PyTorch's memory when it exits, and avoids initializing CUDA in a process that forks.
+    script = Path(runtime.__file__).with_name("device.py")
+    command = [sys.executable, str(script)]
+    if limit is not None:
+        command.append(str(limit))
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=_TIMEOUT)
+        count, problem = json.loads(done.stdout.splitlines()[-1])
+    except OSError, subprocess.SubprocessError, ValueError, IndexError:
+        return None
+    return count, problem
 
 
 def _needed_gpus(job: PlannedJob) -> int:

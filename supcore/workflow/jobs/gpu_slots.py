@@ -24,6 +24,7 @@ from supcore.errors import SupError
 logger = logging.getLogger(__name__)
 
 VISIBLE = "CUDA_VISIBLE_DEVICES"
+AUTO_DEVICE = "SUPCORE_AUTO_DEVICE"  # the environment variable that decides what the device `auto` means
 SLOTS = 8  # per GPU
 CONTEXT_MB = 1000  # the GPU memory of a process outside PyTorch's allocator
 POLL_SECONDS = 0.5

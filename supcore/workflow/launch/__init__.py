@@ -4,6 +4,7 @@ Start with ``preparation``, which the Snakefile calls.
 
 - ``required_inputs`` determines which external files the jobs need, and ``downloads`` downloads them.
 - ``skip_unavailable`` restarts ``supcore run`` without the entries whose files cannot be obtained.
+- ``device_choice`` resolves ``device: auto``.
 - ``job_order`` schedules clean evaluations before SUPs.
 - ``timing`` measures a network's speed for the run-time estimate.
 - ``console`` prints the progress of running jobs.

@@ -16,7 +16,7 @@ from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, re
 from supcore.workflow.checks.gpu import gpu_problem
 from supcore.workflow.checks.selection_leakage import selection_conflicts, training_conflicts
 from supcore.workflow.fingerprints.planner import Planner
-from supcore.workflow.jobs.gpu_slots import SLOTS, count_gpus, has_gpu, shareable_mb, slots_for
+from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, SLOTS, count_gpus, has_gpu, shareable_mb, slots_for
 from supcore.workflow.kinds.evaluations import FORGOTTEN
 from supcore.workflow.launch.console import JobConsole
 from supcore.workflow.launch.job_order import CleanFirst
@@ -37,6 +37,7 @@ class Preparation:
         studies: the planned studies, which also provide the plan.
         kept_errors: maps the wildcards of an evaluation to the folder with its cached metrics.
         class_maps: the folder into which a job unpacks the class maps.
+        device_note: the explanation of what ``device: auto`` has selected, which may be empty; None for other devices.
     """
 
     def __init__(
@@ -46,6 +47,7 @@ class Preparation:
         studies: PlannedStudies,
         kept_errors: Callable[..., str],
         class_maps: str,
+        device_note: str | None,
     ) -> None:
         self._call = call
         self._planner = planner
@@ -55,6 +57,7 @@ class Preparation:
         self._results = call.place("<results>")
         self._shared = call.place("<shared>")
         self._uses_gpus = self._plan.config["device"] == "cuda"
+        self._device_note = device_note
         self._fetching = Fetching(call, self._plan, class_maps)
         self._console = JobConsole(call)
         self._clean_first = CleanFirst(call, self._plan)  # provides input functions for the rules
@@ -81,11 +84,15 @@ class Preparation:
 
     def after_planning(self) -> None:
         """Check the planned jobs, and report what has changed and which finished results will be recomputed."""
+        if self._device_note is not None and self._call.makes_results:
+            # A cluster job parses the Snakefile again, on a node whose hardware may differ.
+            os.environ[AUTO_DEVICE] = self._plan.config["device"]
         jobs = self._call.jobs()
         self._tell_of_changes(jobs)
         for warning in self._planner._unused_stored(jobs):
             LOGGER.warning(warning)
         self._check_optimizations(jobs)
+        self._tell_of_device(jobs)
         self._check_gpu(jobs)
         try:
             self._check_training_pairs(jobs)
@@ -96,7 +103,6 @@ class Preparation:
         if self._call.only_touches:
             return
 
-        self._tell_of_unused_gpu(jobs)
         kinds = set(map(kind_of, jobs))
         if self._plan.config.get("experiment") and "table" in kinds and kinds.isdisjoint(["errors", "errors by SUP"]):
             LOGGER.warning(
@@ -232,12 +238,15 @@ class Preparation:
         if sentence:
             LOGGER.info(sentence)
 
-    def _tell_of_unused_gpu(self, jobs: Sequence[PlannedJob]) -> None:
-        """Warn if jobs will run a network on the CPU although the local machine or the cluster has a GPU."""
+    def _tell_of_device(self, jobs: Sequence[PlannedJob]) -> None:
+        """Explain what ``device: auto`` has selected, or warn if jobs will leave a local or cluster GPU unused."""
         params = (job.named_lists()[0] for job in jobs)
-        if self._uses_gpus or not any("device" in each.get("settings", ()) for each in params):
+        if self._call.only_touches or not any("device" in each.get("settings", ()) for each in params):
             return
-        if not self._call.has_gpu(has_gpu):
+        if self._device_note:
+            LOGGER.warning(self._device_note)
+            return
+        if self._uses_gpus or not self._call.has_gpu(has_gpu):
             return
         # A second --config would replace the first.
         option = "device=cuda to --config" if self._call.config_option else "--config device=cuda"

@@ -81,7 +81,7 @@ class Duration:
             self._assumed = {}
         has_stored_run = self.plan.is_stored("sups")
         is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
-        if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
+        if self.plan.config["device"] == "cuda" or not (is_long or (has_stored_run and is_new)):
             return None
         for network in self._other_times if len(self._other_times) <= _MOST_TIMED else ():
             weights, entry = next(iter(self.plan.config["networks"][network]["weights"].items()))

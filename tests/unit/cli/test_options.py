@@ -5,7 +5,9 @@ import signal
 import click
 import pytest
 
+from supcore.cli.benchmark import _resuming_device
 from supcore.cli.common.options import Epsilon, Size, continuable
+from supcore.utils.runtime.resume import save_checkpoint
 from tests.unit.cli.command import refused, run
 
 
@@ -76,3 +78,11 @@ def test_an_interruption_says_how_to_continue(tmp_path, capsys, checkpoint, line
         signal.raise_signal(signal.SIGINT)
     assert capsys.readouterr().err == f"\nStopped. {line}\n"
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
+
+
+@pytest.mark.parametrize(
+    ("option", "begun_on", "device"), [("auto", "cpu", "cpu"), ("auto", "cuda", "auto"), ("cuda", "cpu", "cuda")]
+)
+def test_by_default_a_benchmark_that_was_begun_on_the_cpu_resumes_there(tmp_path, option, begun_on, device):
+    save_checkpoint(tmp_path / "unfinished", {"job": {"device": begun_on}})
+    assert _resuming_device(option, tmp_path / "unfinished") == device

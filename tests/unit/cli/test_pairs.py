@@ -181,7 +181,7 @@ def test_attack_crops_pairs_to_whole_tiles(tmp_path):
     ("options", "message"),
     [
         (("--tile", "512"), "is smaller than a tile of 512x512"),
-        (("--device", "tpu"), "--device tpu: unknown; use cpu, cuda or cuda:1"),
+        (("--device", "tpu"), "--device tpu: unknown; use auto, cpu, cuda or cuda:1"),
     ],
 )
 def test_errors_are_one_line(options, message, tmp_path, monkeypatch):
