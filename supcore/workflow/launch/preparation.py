@@ -4,6 +4,7 @@ Parsing the workflow must not write or delete files. The Snakefile therefore onl
 :class:`Preparation`, which are called later: ``before_planning``, ``after_planning`` and ``before_jobs``.
 """
 
+import os
 import shutil
 from collections import defaultdict
 from collections.abc import Callable, Sequence
