@@ -54,6 +54,7 @@ with job(snakemake) as running:
         checkpoint=params.checkpoint,
         log=running.log.info,
         effort=params.attacks.get("effort", 1.0),
+        breadth=params.attacks.get("breadth"),
         proofs=Path(snakemake.output.row).with_name("proofs"),
     )
 

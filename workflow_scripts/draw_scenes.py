@@ -1,6 +1,7 @@
 """Draw the effect of each source's strongest SUP on two scenes: those with the median and the largest error."""
 
 from supcore.evaluation.display_names import display_name
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.pictures import qualitative_panel, scene_name
 from supcore.reporting.plots.style import save_figure
@@ -17,13 +18,14 @@ def draw_scene(network, pairs, sup, image, title):
     pair = pairs[image]
     left, right = pair.views(network.device)
     perturbed_left, perturbed_right = sup(left, right)
+    passes = Passes.of(network)
     height, width = left.shape[-2:]
     return qualitative_panel(
         left[0].cpu().numpy(),
         perturbed_left[0].cpu().numpy(),
         sup.tiled(sup.left, height, width).numpy(),
-        network.predict(left, right)[0, 0].cpu().numpy(),
-        network.predict(perturbed_left, perturbed_right)[0, 0].cpu().numpy(),
+        passes.predict(left, right)[0, 0].cpu().numpy(),
+        passes.predict(perturbed_left, perturbed_right)[0, 0].cpu().numpy(),
         pair.disparity[0].numpy(),
         title,
     )

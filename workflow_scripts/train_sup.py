@@ -82,6 +82,7 @@ with job(snakemake) as running:
     options = SupOptions(
         **attack,
         checkpoint_every=params.checkpoint_every,
+        breadth=params.settings.get("breadth"),
         target=Goal.of(target),
         seed=derived_seed(params.settings["seed"], "sup", source, size, epsilon, seed),
         workers=config["workers"],
@@ -139,7 +140,9 @@ with job(snakemake) as running:
     note = kept_note(result.history, sup.train_step, options)
     sup.train_step = (sup.train_step or 0) + earlier_steps
     # Tables read these entries even if the SUP is deleted.
-    running.settings |= {key: result.header[key] for key in ("convergence", "effort") if key in result.header}
+    for key in ("convergence", "effort", "breadth"):
+        if key in result.header:
+            running.settings[key] = result.header[key]
     running.keeps_checkpoint = result.header.get("convergence") == "growing"  # a higher limit extends the attack
     if result.header:
         note = f"{note}; {choice_note(result.header)}"

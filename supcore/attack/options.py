@@ -7,8 +7,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, get_args
 
+from supcore.errors import SupError
 from supcore.utils.plain_numbers import make_fields_plain
-from supcore.utils.validation.limits import LARGEST_BATCH, LONGEST_SIDE, MOST_STEPS, check_limit
+from supcore.utils.validation.limits import LARGEST_BATCH, LONGEST_SIDE, MOST_BREADTH, MOST_STEPS, check_limit
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -71,6 +72,17 @@ class Goal:
         return f"scale {self.scale:.12g}" if self.shift == 0 else f"shift {self.shift:.12g}"
 
 
+def default_breadth(device: str) -> int:
+    """Return the default of :attr:`SupOptions.breadth` for a type of device, such as ``cpu`` or ``cuda``."""
+    return 1 if device == "cpu" else 2
+
+
+def check_breadth(breadth: object) -> None:
+    """Raise a SupError unless a value is None or a valid :attr:`SupOptions.breadth`."""
+    if breadth is not None and not (type(breadth) is int and 1 <= breadth <= MOST_BREADTH):
+        raise SupError(f"breadth: {breadth!r} is invalid; choose an integer from 1 to {MOST_BREADTH}")
+
+
 def removed_optimizer_text(step_rule: str) -> str:
     """Return the problem and the remedy for one of :data:`REMOVED_OPTIMIZERS`."""
     return f"{step_rule} was removed; use multistart, which is stronger, or supcore {REMOVED_OPTIMIZERS[step_rule]}"
@@ -118,6 +130,8 @@ class SupOptions:
         crop_size: (h, w) of the random crops used in each step. None uses whole pairs, as validation always does.
         continued_steps: the limit on the steps that continue ``multistart``. If the limit ends the attack, its error is
             only a lower bound, and a higher limit extends the attack from its checkpoint.
+        breadth: the effort of the steps that continue ``multistart``. Each start from zero runs this many times, and a
+            step uses ``batch`` times the square of this many crops. None selects 1 on a CPU, and 2 on a GPU.
     """
 
     alpha: float | None = None
@@ -133,6 +147,7 @@ class SupOptions:
     workers: int = 0
     crop_size: tuple[int, int] | None = None
     continued_steps: int = MOST_FURTHER_STEPS
+    breadth: int | None = None
 
     def __post_init__(self) -> None:
         make_fields_plain(self)
@@ -144,6 +159,7 @@ class SupOptions:
             object.__setattr__(self, "batch", 1 if self.step_rule == "multistart" else 2)
         check_limit("steps", self.steps, MOST_STEPS)
         check_limit("continued_steps", self.continued_steps, MOST_STEPS)
+        check_breadth(self.breadth)
         check_limit("batch", self.batch, LARGEST_BATCH)
         check_limit("crop_size", self.crop_size, LONGEST_SIDE)
 

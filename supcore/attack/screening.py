@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import lru_cache, partial
 from statistics import fmean
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import torch
@@ -111,19 +111,25 @@ class SearchContext:
 
     def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
         """Return the :meth:`error` of each trial, which consists of a :meth:`whole` perturbation and a ``Mix``."""
+        errors_of = partial(self._passes.errors, seed=0, exact=False)
         if not self._with_margin:
-            return [d1 for (d1,) in self._measured(trials, [d1_error], seed=0, exact=False)]
+            return [d1 for (d1,) in self._measured(trials, errors_of)]
         metrics = [d1_error, partial(bad_pixels, limit=CLEARLY_WRONG)]
-        return [(d1 + clearly) / 2 for d1, clearly in self._measured(trials, metrics, seed=0, exact=False)]
+        return [(d1 + clearly) / 2 for d1, clearly in self._measured(trials, partial(errors_of, metrics=metrics))]
 
     def reported_errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
         """Return D1 and bad-1 in percent for trials as in :meth:`errors`, predicting as a regular evaluation does."""
-        return [(d1, bad1) for d1, bad1 in self._measured(trials, [d1_error, partial(bad_pixels, limit=1)])]
 
-    def _measured(self, trials: Sequence[tuple[Tensor, Mix]], metrics: Sequence[Any], **how: Any) -> list[list[float]]:
-        """Return the metrics of each trial. ``how`` is passed to :meth:`~supcore.networks.passes.Passes.errors`."""
-        with self._passes as passes:
-            rows = self._batches.map(lambda batch: list(passes.errors(*self._perturbed(batch), metrics, **how)), trials)
+        def errors_of(left: Tensor, right: Tensor, reference: Tensor) -> Tensor:
+            disparity = self._passes.reported(left, right).disparity
+            return Passes.measure(disparity, reference, [d1_error, partial(bad_pixels, limit=1)])
+
+        return [(d1, bad1) for d1, bad1 in self._measured(trials, errors_of)]
+
+    def _measured(self, trials: Sequence[tuple[Tensor, Mix]], errors_of: Callable[..., Tensor]) -> list[list[float]]:
+        """Return the M errors of each trial. ``errors_of`` maps the views and references of N pairs to N×M errors."""
+        with self._passes:
+            rows = self._batches.map(lambda batch: list(errors_of(*self._perturbed(batch))), trials)
         return torch.stack(rows).tolist() if rows else []
 
     @property

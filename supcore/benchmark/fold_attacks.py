@@ -49,8 +49,8 @@ POOL_FINALISTS = 2
 POOL_SEMIFINALISTS = 6  # the number of pool SUPs that pass the first screening round
 # The number of SUPs that are screened at each smaller epsilon, after a first round at the mean of these epsilons.
 SMALLER_SEMIFINALISTS = 5
-# The whole pool is evaluated without screening on a GPU, from this effort upward, or for networks with fewer parameters
-# than `SMALL_NETWORK`. Measured run time would be a better criterion, but would make results nondeterministic.
+# The whole pool is evaluated without screening from this effort or breadth upward, or for networks with fewer
+# parameters than `SMALL_NETWORK`. Measured run time would be a better criterion, but would not be deterministic.
 EFFORT_OF_WHOLE_POOL = 2
 SMALL_NETWORK = 100_000
 THOROUGH = 2  # multiplies the pairs and the survivors of the screening at smaller epsilons while the error is low
@@ -66,28 +66,30 @@ class Effort(NamedTuple):
         gradients: the factor for the short gradient attacks; 0 without gradients.
         finalists: the factor for the number of finalists.
         further_steps: the limit on the steps of the continued attack.
+        breadth: the breadth of that attack, see :class:`~supcore.attack.options.SupOptions`.
     """
 
     stripes: float
     gradients: float
     finalists: float
     further_steps: int
+    breadth: int
 
     @classmethod
-    def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> Effort:
+    def of(cls, effort: float, breadth: int, folds: Sequence[Fold], has_gradient: bool) -> Effort:
         """Derive the factors from the user's ``effort``. Small images are less informative, so they get more passes."""
         steps = further_steps(effort)
         if math.prod(image_size_of(folds[0].tested)) <= LARGE:
             effort *= 3
         if not has_gradient:
-            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort), 0)
-        return cls(effort, 2 * effort / len(folds), math.sqrt(effort), steps)
+            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort), 0, breadth)
+        return cls(effort, 2 * effort / len(folds), math.sqrt(effort), steps, breadth)
 
 
-def takes_whole_pool(network: StereoNetwork, effort: float) -> bool:
+def takes_whole_pool(network: StereoNetwork, effort: float, breadth: int) -> bool:
     """Return whether to evaluate all pool perturbations on the test pairs, however high the error already is."""
     count = sum(parameter.numel() for parameter in network.parameters())
-    return effort >= EFFORT_OF_WHOLE_POOL or network.device.type != "cpu" or 0 < count < SMALL_NETWORK
+    return max(effort, breadth) >= EFFORT_OF_WHOLE_POOL or 0 < count < SMALL_NETWORK
 
 
 @dataclass(frozen=True)
@@ -224,7 +226,9 @@ class FoldAttacks:
             fold, steps = replace(fold, trained=fold.attacked, trained_samples=()), FIRST_ROUND
         tiles = one_period(entry.tiles(self.image_size))
         stage = f"{name}, fold {self.fold.number}"
-        attack = partial(continue_attack, self._network, tiles, fold, steps, scope, stage, self._run)
+        attack = partial(
+            continue_attack, self._network, tiles, fold, steps, self._effort.breadth, scope, stage, self._run
+        )
         result = self._ascent(name, attack, f"{entry.digest} {steps} {fold.trained_digest()}")
         if result is None:
             return None

@@ -61,6 +61,7 @@ class BenchmarkResult(Point, total=False):
     options: SkipValidation[dict[str, Any]]
     guard: SkipValidation[dict[str, Any]]
     precision: _Text
+    reported_precision: _Text
     family: SkipValidation[str | None]
     year: SkipValidation[int | None]
     license: SkipValidation[str | None]
@@ -78,6 +79,8 @@ class BenchmarkResult(Point, total=False):
     command: _Text
     seed: int
     effort: float
+    breadth: int
+    device: _Text
     ascent: dict[str, int]
     pool: _Text
     n_images: int

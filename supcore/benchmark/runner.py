@@ -14,6 +14,7 @@ import pandas as pd
 import torch
 from torch.utils.data import Dataset
 
+from supcore.attack.options import check_breadth, default_breadth
 from supcore.benchmark import checks
 from supcore.benchmark.aggregation import remove_intervals
 from supcore.benchmark.attacks import EPSILON
@@ -46,6 +47,7 @@ from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of
 from supcore.networks.guard.network import unguarded
 from supcore.networks.passes import Passes, frozen
+from supcore.networks.passes.precision import reported_precision
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.bare_modules import check_network
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of
@@ -75,6 +77,7 @@ def benchmark(
     log: Callable[[str], object] | None = None,
     protocol: int = PROTOCOL,
     effort: float = 1.0,
+    breadth: int | None = None,
     pool: Sequence[str | Path] = (),
     proofs: str | Path | None = None,
 ) -> BenchmarkResult:
@@ -99,6 +102,8 @@ def benchmark(
         protocol: the protocol version that you expect. A release runs only its newest version, and refuses any other.
         effort: a factor that scales the number of passes of the universal attacks. Below 1, the result is a
             quick trial, which is not ranked.
+        breadth: the effort of the continued attack, see :class:`~supcore.attack.SupOptions`. From 2, the whole pool is
+            also evaluated. None selects 1 on a CPU, and 2 on a GPU.
         pool: additional perturbations to try, as files or folders.
         proofs: a folder in which to save the strongest perturbations.
 
@@ -140,12 +145,15 @@ def benchmark(
           options of the network;
         - ``shipped``: only present for the defended weights that come with the library;
         - ``original_hash``: the ``weights_hash`` before fine-tuning, if the weights file stores it;
-        - ``seed``: as given;
+        - ``seed``, ``effort``, ``breadth`` and ``device``: the settings that repeat the run;
+        - ``reported_precision``: only present if the predictions used TensorFloat-32 (``tf32``);
         - ``tested_by``: the attacks, in words;
         - ``checks``: the values that the warnings are based on, see :func:`supcore.benchmark.checks.warnings_of`.
     """
     check_network(network)
-    seed, protocol, effort = to_builtin((seed, protocol, effort))
+    seed, protocol, effort, breadth = to_builtin((seed, protocol, effort, breadth))
+    check_breadth(breadth)
+    breadth = breadth or default_breadth(network.device.type)
     _check_settings(protocol, effort, pool)
     if checkpoint is not None:
         refuse_retired_run(checkpoint)
@@ -171,7 +179,7 @@ def benchmark(
         if seed != 0:
             seed_everything(run.seed_of(0), network.device)
         origin = {"network": origin_name(result), "weights_hash": result["weights_hash"]}
-        attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
+        attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, breadth, given, origin)
         if checkpoint is not None:
             job = _job(network, identity, chosen, seed) | attacks.job()
             # A network may read files that the checkpoint does not track. Most changes to such files alter the result
@@ -207,6 +215,7 @@ def benchmark(
     result["checks"] = numbers
     result["conditions"] = {"benchmark": VERSION, "pairs": chosen.identity}
     result["seed"] = seed
+    result["device"] = network.device.type
     shared: BenchmarkResult = without_private_paths(result)
     return shared
 
@@ -249,6 +258,8 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "year": network.year,
         "license": network.license,
     }
+    if reported_precision(network) != description["precision"]:
+        description["reported_precision"] = reported_precision(network)
     if "guard" in identity:
         description["guard"] = identity["guard"]
     origin = origin_of(unguarded(network)) if weights else WeightsOrigin()

@@ -6,7 +6,7 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-from supcore.attack.options import DECIDED_ERROR
+from supcore.attack.options import DECIDED_ERROR, default_breadth
 from supcore.attack.search_utils import compare_with_search, evenly_spaced
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.benchmark.aggregation import (
@@ -46,6 +46,7 @@ class UniversalAttacks:
         has_gradient: whether the network provides gradients. If not, sums of stripes replace the gradient-based SUPs.
         run: provides the seed, and caches finished results.
         effort: the user's factor for the attack budget.
+        breadth: see :class:`~supcore.attack.options.SupOptions`.
         given: the user's perturbations for the pool.
         origin: see :class:`~supcore.benchmark.fold_attacks.FoldAttacks`.
     """
@@ -57,6 +58,7 @@ class UniversalAttacks:
         has_gradient: bool,
         run: RunState,
         effort: float,
+        breadth: int,
         given: Sequence[PoolEntry],
         origin: Mapping[str, str],
     ) -> None:
@@ -66,13 +68,14 @@ class UniversalAttacks:
         self._indices_of_folds = pairs.folds
         self._has_gradient = has_gradient
         self._effort = effort
-        self._whole_pool = takes_whole_pool(network, effort)
+        self._breadth = breadth
+        self._whole_pool = takes_whole_pool(network, effort, breadth)
         self._shipped = shipped_entries()
         weights_hash = origin["weights_hash"]
         own = [entry for entry in self._shipped if entry.header.get("weights_hash") == weights_hash]
         self._required = [*own, *shipped_proofs(weights_hash), *given]
         self._folds = folds_of(pairs)
-        effort_of_fold = Effort.of(effort, self._folds, has_gradient)
+        effort_of_fold = Effort.of(effort, breadth, self._folds, has_gradient)
         self._further_steps = len(self._folds) * effort_of_fold.further_steps
         self._contests = [FoldAttacks(network, fold, effort_of_fold, run, origin) for fold in self._folds]
         for entry in given:
@@ -83,7 +86,10 @@ class UniversalAttacks:
 
     def job(self) -> dict[str, Any]:
         """Return the settings that the results depend on, in addition to the network, the pairs and the seed."""
-        return {"effort": self._effort, "folds": list(map(list, self._indices_of_folds))}
+        job = {"effort": self._effort, "folds": list(map(list, self._indices_of_folds))}
+        if self._breadth != default_breadth(self._network.device.type):  # earlier checkpoints have the default
+            job["breadth"] = self._breadth
+        return job
 
     def work(self, is_random: bool) -> PassCost:
         """Estimate the numbers of passes that all attacks need, including the per-image attacks."""
@@ -126,6 +132,7 @@ class UniversalAttacks:
         row = outcome(self._contests, made_on=network.architecture)
         row["constant"] = constant_error(self._tested)
         row["effort"] = float(self._effort)
+        row["breadth"] = self._breadth
         row["pool"] = "measured" if whole_pool else "raced"
         if not self._has_gradient and not network.target_only:
             row["white_box"] = row["clean"] or 0.0  # with a zero gradient, the SUP would stay zero

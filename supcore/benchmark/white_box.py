@@ -52,6 +52,7 @@ def continue_attack(
     given: Tensor,
     fold: Fold,
     most_steps: int,
+    breadth: int,
     scope: Scope,
     stage: str,
     run: RunState,
@@ -67,6 +68,7 @@ def continue_attack(
         given: the 2×3×h×w tiles to continue.
         fold: the training and test pairs.
         most_steps: the limit on the steps.
+        breadth: see :class:`~supcore.attack.options.SupOptions`.
         scope: see :class:`~supcore.attack.sup.multistart.Multistart`.
         stage: the name under which the work is counted.
         run: provides the seed, counts the work, and saves ``state``.
@@ -92,7 +94,7 @@ def continue_attack(
     height, width = image_size_of(fold.tested)
     sup = StereoPerturbation((height, min(TILE_WIDTH, width)), (height, width), EPSILON)
     seed = derived_seed(run.seed, "benchmark", fold.number, "continuation")
-    options = SupOptions(seed=seed, continued_steps=most_steps)
+    options = SupOptions(seed=seed, continued_steps=most_steps, breadth=breadth)
     ascent = Multistart(
         [network], sup, fold.trained, fold.tested, options, state, candidates=lambda: {_GIVEN: given}, scope=scope
     )

@@ -29,6 +29,7 @@ from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
     Epsilon,
     Size,
+    breadth_option,
     chosen_networks,
     continuable,
     dataset_options,
@@ -55,7 +56,7 @@ if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
 # The default number of network predictions in a stripe search.
 STRIPE_PREDICTIONS = 400
 # The parameter names of the options that apply only to gradient-based attacks.
-GRADIENT_OPTIONS = ("steps", "continued_steps", "step_rule", "alpha", "batch", "shift", "scale")
+GRADIENT_OPTIONS = ("steps", "continued_steps", "breadth", "step_rule", "alpha", "batch", "shift", "scale")
 # The default number of steps of `spectral` and `clip`, and the most steps between two of their validations.
 STEPS_OF_ONE_START = 20
 INTERVAL_OF_ONE_START = 10
@@ -77,7 +78,7 @@ class OptimizerChoice(click.Choice[str]):
     epilog=examples(
         "supcore attack --network psmnet --weights demo --left LEFT --right RIGHT -o sup.safetensors",
         "supcore attack --network psmnet --weights kitti15 --image-size 256x640 \\",
-        "    --left LEFT --right RIGHT -o sup.safetensors --device cuda",
+        "    --left LEFT --right RIGHT -o sup.safetensors",
         "supcore attack --network rtstereonet --weights kitti15 --dataset middeval3 -o sup.safetensors",
         "supcore attack --network anynet --network rtstereonet --weights kitti15 --crop-size 128x256 \\",
         "    --left LEFT --right RIGHT -o ensemble.safetensors",
@@ -124,6 +125,7 @@ class OptimizerChoice(click.Choice[str]):
     help="Limit on the steps that continue multistart. If the error is still growing at the limit, rerun the command "
     "with a higher one to extend the attack.",
 )
+@breadth_option
 @click.option(
     "--step-rule",
     type=OptimizerChoice(get_args(StepRule)),
@@ -167,6 +169,7 @@ def attack(
     crop_size: tuple[int, int] | None,
     steps: int | None,
     continued_steps: int,
+    breadth: int | None,
     alpha: float | None,
     step_rule: StepRule | None,
     stripes: int | None,
@@ -211,8 +214,9 @@ def attack(
         raise click.UsageError(f"--alpha: the optimizer {step_rule} has no step size; remove --alpha")
     if step_rule is None:
         step_rule = "multistart" if alpha is None else "clip"
-    if is_given("continued_steps") and (steps or step_rule != "multistart"):
-        raise click.UsageError("--continued-steps: applies only to multistart without --steps; remove it")
+    for name in ("continued_steps", "breadth"):
+        if is_given(name) and (steps or step_rule != "multistart"):
+            raise click.UsageError(f"--{name.replace('_', '-')}: applies only to multistart without --steps; remove it")
 
     # Find the pairs and load the networks to attack.
     found = take_pair_options(network_arguments).pairs(network_arguments, to_attack=True)
@@ -259,6 +263,7 @@ def attack(
         batch=batch,
         steps=steps,
         continued_steps=continued_steps,
+        breadth=breadth,
         seed=seed,
         checkpoint_every=interval,
         target=goal,

@@ -21,6 +21,7 @@ from supcore.cli.common.doubts import doubts_option
 from supcore.cli.common.encoding import terminal_width
 from supcore.cli.common.options import (
     FileToRead,
+    breadth_option,
     chosen_network,
     continuable,
     dataset_options,
@@ -98,6 +99,7 @@ if TYPE_CHECKING:
     help="Factor that scales the computational budget of the universal attacks. Below 1, the run is a quick "
     "trial, which is not ranked.",
 )
+@breadth_option
 @click.option(
     "--protocol",
     type=int,
@@ -115,6 +117,7 @@ def benchmark(
     training_data: str | None = None,
     pool: tuple[Path, ...] = (),
     effort: float = 1.0,
+    breadth: int | None = None,
     protocol: int = PROTOCOL,
     recipe: str | None = None,
     **network_arguments: Any,
@@ -204,7 +207,7 @@ def benchmark(
     # Benchmark each network.
     if output and not is_streaming():
         reserve(output)
-    test = partial(verdict_on, seed=seed, effort=effort, proofs=proofs)
+    test = partial(verdict_on, seed=seed, effort=effort, breadth=breadth, proofs=proofs)
     for retired in LAST_RELEASES:
         for checkpoint in filter(os.path.isfile, _checkpoints(output, len(models), retired)):
             log_line(f"{retired_run_note(checkpoint, retired)}. The file is kept, and a new run begins.")
@@ -272,7 +275,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
     if output is None or is_streaming():
         # Hashing these options would change the names of existing checkpoints.
-        ignored = ("output", "protocol", "effort", "pool", "training_data", "recipe")
+        ignored = ("output", "protocol", "effort", "breadth", "pool", "training_data", "recipe")
         parameters = click.get_current_context().params
         arguments = {name: str(value) for name, value in parameters.items() if name not in ignored}
         arguments["device"] = arguments["device"].replace("auto", "cpu")  # the default up to 0.14.0

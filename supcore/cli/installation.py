@@ -22,11 +22,11 @@ from supcore.data.dataset import load_pair, to_unit_range
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import render_scene
 from supcore.errors import SupError
-from supcore.metrics import d1_error
 from supcore.networks import NETWORKS, StereoNetwork, build_network, load_pretrained
 from supcore.networks.acceleration import accelerate
 from supcore.networks.loading.pretrained import DEMO, REGISTRY, default_cache
 from supcore.networks.options import IterativeOptions, RAFTSmallOptions
+from supcore.networks.passes import Passes
 from supcore.ops import backend, deform_conv2d
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.deform_conv import VARIABLE
@@ -250,7 +250,7 @@ def _check_trained(
         return f"{count} parameters instead of {parameters}; download the file again", True
 
     left, right, truth = _street(size, device)
-    wrong_pixels = float(d1_error(network.predict(left, right).cpu(), truth))
+    wrong_pixels = float(Passes.measure(Passes.of(network).predict(left, right).cpu(), truth))
     return f"{count} parameters; {wrong_pixels:.0f} % wrong pixels on a rendered street", wrong_pixels > MOST_WRONG
 
 

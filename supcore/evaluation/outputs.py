@@ -15,6 +15,7 @@ from supcore.data.manifest import StereoSample
 from supcore.data.pairing import visible_files
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import atomic_files, atomic_path
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
@@ -35,6 +36,7 @@ def write_outputs(
     - ``perturb0``, ``perturb1``: the tiles, npy, h×w×3;
     - ``disparity_origin``, ``disparity_output``, ``ground_truth``: npy, H×W float32, pixels.
     """
+    passes = Passes.of(network)
     for index in range(len(pairs)):
         pair = pairs[index]
         left, right = pair.views(network.device)
@@ -53,8 +55,8 @@ def write_outputs(
         arrays = {
             "perturb0": perturbation.left.permute(1, 2, 0),
             "perturb1": perturbation.right.permute(1, 2, 0),
-            "disparity_origin": network.predict(left, right)[0, 0],
-            "disparity_output": network.predict(perturbed_left, perturbed_right)[0, 0],
+            "disparity_origin": passes.predict(left, right)[0, 0],
+            "disparity_output": passes.predict(perturbed_left, perturbed_right)[0, 0],
             "ground_truth": pair.disparity[0],
         }
         for name, values in arrays.items():

@@ -1,5 +1,6 @@
 """Make the job in a checkpoint of an earlier release comparable with the current job, and recover its result."""
 
+import math
 from typing import Any
 
 Job = dict[str, Any]
@@ -57,6 +58,17 @@ def strongest_tiles(state: dict[str, Any]) -> Any:
     continued = state.get("continuation", {}).get("progress", {})
     epsilon = state["job"]["epsilon"]  # the screening may exceed it
     return continued.get("best", state["best"]).get("tiles", state["tiles"]).clamp(-epsilon, epsilon)
+
+
+def current_ascent(stored: dict[str, Any], batch: int) -> dict[str, Any]:
+    """Convert the state of a ``multistart`` of 0.15.0, whose device chose the breadth. ``batch`` is its option."""
+    starts = []
+    for start in stored["starts"]:
+        starts.append(start | {"score": None} if start["score"] == -1 else start)
+    stored = stored | {"starts": starts}
+    if "long" in stored:
+        stored["long"] = {"breadth": math.isqrt(stored["long"]["batch"] // batch)} | stored["long"]
+    return stored
 
 
 def is_attack(job: Job) -> bool:

@@ -25,7 +25,7 @@ from supcore.utils.files import read_json
 
 def fresh_error(network, folds, epsilon):
     """D1 in percent over all folds."""
-    effort = Effort.of(1, folds, has_gradient=not network.target_only)
+    effort = Effort.of(1, 1, folds, has_gradient=not network.target_only)
     generator = np.random.default_rng(1)
     errors = []
     for fold in folds:

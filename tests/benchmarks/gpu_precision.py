@@ -14,7 +14,7 @@ from pathlib import Path
 from supcore import accelerate, guard, load_pretrained, make_sup
 from supcore.data.dataset import StereoDataset, find_pairs
 from supcore.evaluation import evaluate_pairs
-from supcore.networks.passes.arithmetic import VARIABLE, pass_precision
+from supcore.networks.passes.precision import VARIABLE, pass_precision
 
 
 def main() -> None:

@@ -16,6 +16,7 @@ from supcore.attack.sup.step_rules import clip_to_median
 from supcore.benchmark import benchmark, pool
 from supcore.corruptions import corrupt
 from supcore.data import AugmentationOptions
+from supcore.data.dataset import stack_pairs
 from supcore.data.device_pairs import DevicePairs
 from supcore.errors import NotFiniteError
 from supcore.evaluation.conditions import Condition, universal
@@ -23,12 +24,13 @@ from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
 from supcore.metrics import end_point_error
 from supcore.networks.passes import Passes
-from supcore.networks.passes.replay import _maps_of
+from supcore.networks.passes.replay import maps_of
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.gpu.simulated import COUNTS, DEVICE, count_passes
 from tests.toy_network import Toy
+from tests.unit.attack.sup.test_long_rounds import Linear, gray_pairs, long_rounds
 from tests.unit.networks.guard.test_guard import drifted, street
 from tests.unit.networks.small import RICHEST, random_pair, sides, untrained
 
@@ -83,6 +85,27 @@ def test_a_sup_is_optimized(network, pairs, settings, tmp_path):
 
 def test_a_sup_is_made_from_several_starts(network, pairs):
     assert make_sup(network, pairs, size=(16, 16), steps=24, crop_size=(32, 32)).left.any()
+
+
+def test_the_breadth_decides_the_effort_and_the_device_only_its_default():
+    settings = (DEVICE, None), ("cpu", 2), (DEVICE, 1)
+    outcomes = [
+        long_rounds(Linear().to(device), {}, breadth=breadth, continued_steps=1) for device, breadth in settings
+    ]
+    assert [outcome.breadth for outcome in outcomes] == [2, 2, 1]
+    default, on_cpu, narrow = (outcome.effort for outcome in outcomes)
+    assert default == on_cpu == narrow | {"starts": narrow["starts"] + 2, "batch": 4}
+
+
+def test_an_attack_that_was_begun_on_the_cpu_resumes_on_the_device_with_its_breadth(tmp_path):
+    network = Linear()
+    options = {"size": (8, 4), "checkpoint": tmp_path / "unfinished", "progress": False}
+    begun = make_sup(network, gray_pairs(1), continued_steps=1, **options)._header
+    network.passes = 0
+    resumed = make_sup(network.to(DEVICE), gray_pairs(1), continued_steps=64, **options)._header
+    assert (resumed["device"], resumed["breadth"]) == (DEVICE.type, 1)
+    assert resumed["effort"] == begun["effort"] | {"steps": 144 + 64}
+    assert network.passes < 144
 
 
 def test_stripes_are_searched_and_evaluated(network, pairs, tmp_path):
@@ -144,16 +167,20 @@ def test_a_guard_realigns_without_waiting_for_the_device():
     network.to(DEVICE)(*views)
     COUNTS.clear()
     output = network(*views)
-    torch.autograd.grad([each.mean() for each in _maps_of(output)], views)
+    torch.autograd.grad([each.mean() for each in maps_of(output)], views)
     assert COUNTS["synchronizations"] == COUNTS["uploads"] == 0
     assert expected.state.offset > 1
     assert (output.disparity.cpu() - expected.disparity).abs().median() < 1e-3
 
 
-def test_an_evaluation_takes_batches_of_equal_sizes_and_gives_the_errors_of_the_cpu(make_pairs):
+@pytest.mark.parametrize(("architecture", "batches"), [("psmnet", [3, 3, 1, 3, 3, 1, 2, 2]), (None, [1] * 18)])
+def test_an_evaluation_gives_the_errors_of_the_cpu_and_batches_only_to_built_in_networks(
+    make_pairs, architecture, batches
+):
     pairs = [*make_pairs(7), *make_pairs(2, size=(32, 48))]
     conditions = [Condition("sup", perturb=universal(StereoPerturbation.random_signs((16, 16), (32, 64), 0.02, None)))]
     network = Cramped().eval()
+    network.architecture = architecture
     expected = evaluate(Target(network, pairs, clean_predictions=True), conditions)
     sizes = []
     passes = Passes.of(network.to(DEVICE))
@@ -161,7 +188,7 @@ def test_an_evaluation_takes_batches_of_equal_sizes_and_gives_the_errors_of_the_
     COUNTS.clear()
     found = evaluate(Target(network, pairs, clean_predictions=True), conditions)
     pd.testing.assert_frame_equal(found, expected, atol=0.1)
-    assert sizes == [3, 3, 1, 3, 3, 1, 2, 2]  # seven pairs do not fit
+    assert sizes == batches  # seven pairs do not fit
 
 
 def test_a_loss_that_is_not_finite_ends_an_optimization_before_its_checkpoint(network, pairs, tmp_path):
@@ -213,11 +240,13 @@ def test_the_benchmark_takes_the_batches_that_fit_and_finds_what_it_does_on_the_
     monkeypatch.setattr("supcore.benchmark.attacks.PATTERNS", 1)
     pairs = make_pairs(6)
     network = Cramped().eval()
+    network.architecture = "psmnet"  # only a built-in network is evaluated in batches
     with noting_doubts(True, lambda text: None):
-        expected = benchmark(network, pairs, effort=0.01)
+        expected = benchmark(network, pairs, effort=0.01, breadth=2)
         count_passes(network.to(DEVICE))
         COUNTS.clear()
         row = benchmark(network, pairs, effort=0.01)
+    assert [(each["device"], each["breadth"]) for each in (row, expected)] == [(DEVICE.type, 2), ("cpu", 2)]
     assert row["weights_hash"] == expected["weights_hash"]
     errors, expected_errors = ([point["worst"] for point in each["curve"]] for each in (row, expected))
     assert errors == pytest.approx(expected_errors, abs=0.5)
@@ -225,9 +254,18 @@ def test_the_benchmark_takes_the_batches_that_fit_and_finds_what_it_does_on_the_
     assert COUNTS["passes of one pair"] < COUNTS["passes"] / 2
 
 
-def test_a_network_whose_pairs_affect_each_other_gets_one_at_a_time(network, pairs):
-    assert Passes(network).batches(pairs).size > 1
+def test_a_network_whose_pairs_affect_each_other_is_searched_in_batches_but_evaluated_pair_by_pair(network, pairs):
     network.estimate = lambda left, right, **options: [left[:, :1] + 100 * left[:, :1].mean(dim=0)]
+    passes = Passes(network)
+    assert passes.batches(pairs).size > 1
+    left, right = stack_pairs([pairs[0], pairs[1]]).views(DEVICE)
+    alone = passes.predict(left[:1], right[:1]).cpu()
+    assert passes.reported(left, right).disparity[:1].cpu().equal(alone)
+    assert not passes.predict(left, right, exact=False)[:1].cpu().allclose(alone)
+
+
+def test_a_network_that_fails_on_a_batch_is_searched_pair_by_pair(network, pairs):
+    network.estimate = lambda left, right, **options: [left[:1, :1]]
     assert Passes(network).batches(pairs).size == 1
 
 

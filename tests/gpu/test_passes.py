@@ -13,7 +13,7 @@ from supcore.data.dataset import StereoPair
 from supcore.errors import NotFiniteError
 from supcore.networks import NETWORKS
 from supcore.networks.passes import Passes
-from supcore.networks.passes.arithmetic import VARIABLE, Forward
+from supcore.networks.passes.precision import VARIABLE, Forward, reported_precision
 from supcore.networks.passes.replay import PLAIN_PASSES, _refusing_to_wait
 from supcore.utils.process.torch_settings import restoring_torch_settings
 from tests.gpu.test_gpu import deterministic, gpu
@@ -49,24 +49,49 @@ def captured(network):
     return passes
 
 
+def results(passes, left, right):
+    """A reported prediction, and the gradients of the mean disparity for both views."""
+    _, gradients = passes.gradients(lambda *views: passes.output(*views).disparity.mean(), left, right)
+    return [passes.predict(left, right), *gradients]
+
+
+def relative_differences(found, expected):
+    return [
+        float((each - wanted).abs().mean() / wanted.abs().mean()) for each, wanted in zip(found, expected, strict=True)
+    ]
+
+
 @pytest.mark.parametrize("name", [*CAPTURED, "guarded"])
-def test_captured_passes_equal_plain_ones_on_new_inputs(gpu, name, monkeypatch, caplog):
+def test_captured_passes_differ_from_plain_ones_no_more_than_these_from_each_other(gpu, name, caplog):
+    """A GPU sums in a varying order. Now and then, this switches a ReLU or a choice, and moves a gradient by 0.2 %.
+
+    The test therefore measures two plain passes on each of several inputs. A faulty graph would differ on all inputs.
+    """
     caplog.set_level(logging.INFO)
     network = guard(untrained("anynet")) if name == "guarded" else untrained(name)
     size = sides("anynet" if name == "guarded" else name)
     passes = Passes.of(network.to(gpu).eval())
     for _ in range(PLAIN_PASSES + 1):
-        gradients_of_mean(network, *views(gpu, size))
-        passes.predict(*views(gpu, size))
+        results(passes, *views(gpu, size))
     assert graphs(passes) == 2, caplog.text
 
-    new = views(gpu, size)
-    found = passes.predict(*new), *gradients_of_mean(network, *new)
+    of_graph = []
+    of_plain = []
+    for _ in range(5):
+        new = views(gpu, size)
+        expected = results(Passes(network), *new)  # a new instance has no graph
+        of_plain.append(relative_differences(results(Passes(network), *new), expected))
+        of_graph.append(relative_differences(results(passes, *new), expected))
+    assert graphs(passes) == 2
+    excess = torch.tensor(of_graph).median(dim=0).values - torch.tensor(of_plain).amax(dim=0)
+    assert (excess <= 1e-3).all(), f"graph against plain: {of_graph}; plain against plain: {of_plain}"
+
+
+def test_plain_passes_are_not_captured(network, gpu, monkeypatch):
+    passes = captured(network)
     monkeypatch.setenv(VARIABLE, "plain")
-    expected = passes.predict(*new), *gradients_of_mean(network, *new)
+    passes.predict(*views(gpu))
     assert graphs(passes) == 0
-    for value, wanted in zip(found, expected, strict=True):
-        assert (value - wanted).abs().mean() <= 1e-3 * wanted.abs().mean()
 
 
 @pytest.mark.parametrize("name", ["psmnet", "deeppruner", "aanet"])
@@ -144,17 +169,23 @@ def test_two_passes_may_precede_one_backward_pass(network, gpu):
     assert (results[-1] - results[0]).abs().mean() < 1e-3 * results[0].abs().mean()
 
 
-def test_reported_predictions_ignore_the_global_precision(network, gpu):
+def test_reported_predictions_ignore_the_global_precision(network, gpu, monkeypatch):
     pair = views(gpu)
     expected = copy.deepcopy(network).double().eval().predict(*pair.double())
-    with restoring_torch_settings():
-        torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = True
-        exact = Passes.of(network).predict(*pair)
-        assert torch.backends.cudnn.allow_tf32
-    searched = Passes.of(network).predict(*pair, exact=False)
-    assert (exact - expected).abs().mean() < 1e-3  # as in test_float32_stays_close_to_float64
+
+    def error(**options):
+        with restoring_torch_settings(), torch.autocast("cuda", torch.float16):
+            torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = True
+            disparity = Passes(network).predict(*pair, **options)
+            assert torch.backends.cudnn.allow_tf32
+        return (disparity - expected).abs().mean()
+
     if torch.cuda.is_bf16_supported(including_emulation=False):
-        assert 1e-3 < (searched - expected).abs().mean() < 3
+        assert reported_precision(network) == "tf32"
+        assert 1e-3 < error(exact=False) < 3
+        assert error() < error(exact=False)  # TensorFloat-32 has three bits more than bfloat16
+    monkeypatch.setenv(VARIABLE, "plain")
+    assert error() < 1e-3  # as in test_float32_stays_close_to_float64
 
 
 def test_a_resumed_attack_gives_the_same_bytes_with_deterministic_algorithms(network, gpu, deterministic):

@@ -54,6 +54,7 @@ SOURCES = {
     "further_steps": (1, 2, True),
     "continued_steps": (64, 128, False),  # a SUP with fixed steps is not continued
     "candidates": (False, True, False),  # for the same reason
+    "breadth": (1, 2, False),  # likewise
 }
 # Keys of a recipe, in the same way.
 RECIPES = {
@@ -285,6 +286,7 @@ COMMON = [
         {
             "benchmark": "mine 1",
             "benchmark_effort": 2,
+            "breadth": 2,  # all SUPs here have fixed steps
             "studies": {"corruptions": {"corruptions": ["jpeg"]}},
             "datasets__streets__root": "moved",
             "evaluation__paired_seeds": True,  # no weights here have a seed

@@ -103,7 +103,7 @@ def search_stripes(
         "search_error": screening.error(strongest, compared),
         "predictions": len(networks) * len(state["errors"]),
     }
-    finish_sup(sup, entries, (pairs, indices))
+    finish_sup(sup, entries, networks[0].device, (pairs, indices))
     return entries
 
 
@@ -184,7 +184,7 @@ def search_scene_stripes(
     sup.left, sup.right = tiles
     sup.train_step = 0
     entries = {"scene_stripes": description, "predictions": len(state["errors"])}
-    finish_sup(sup, entries, (pairs, searched_pairs(len(pairs))))
+    finish_sup(sup, entries, networks[0].device, (pairs, searched_pairs(len(pairs))))
     return sup, entries
 
 
@@ -272,7 +272,7 @@ def search_plain_stripes(
     sup.left, sup.right = draw_pattern(best, sup.size, sup.epsilon)
     sup.train_step = 0
     entries = {"pattern": best, "predictions": len(trials)}
-    finish_sup(sup, entries, (pairs, indices))
+    finish_sup(sup, entries, networks[0].device, (pairs, indices))
     errors = [result for pattern, result in zip(trials, state["errors"], strict=True) if pattern == best]
     return entries | {"d1_clean": fmean(errors)}
 

@@ -37,6 +37,7 @@ def make_sup(
     size: tuple[int, int] | Literal["full"] = (64, 64),
     steps: int | None = None,
     continued_steps: int = MOST_FURTHER_STEPS,
+    breadth: int | None = None,
     candidates: Mapping[str, StereoPerturbation] | None = None,
     batch: int = 1,
     crop_size: tuple[int, int] | None = None,
@@ -68,6 +69,8 @@ def make_sup(
             attack on up to 1000 pairs, until its error exceeds 50 % or has stopped growing. For a defended
             network, that can take several thousand steps.
         continued_steps: the limit on the steps after the first 144. An error that is still growing causes a warning.
+        breadth: the effort of these steps, see :class:`~supcore.attack.SupOptions`. None selects 1 on a CPU, and 2 on a
+            GPU.
         candidates: existing SUPs by any names, such as those of other networks. The strongest is continued.
         batch: the number of pairs per step.
         crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs in
@@ -91,7 +94,13 @@ def make_sup(
     """
     networks = as_networks(network)
     options = SupOptions(
-        steps=steps, continued_steps=continued_steps, batch=batch, seed=seed, target=target, crop_size=crop_size
+        steps=steps,
+        continued_steps=continued_steps,
+        breadth=breadth,
+        batch=batch,
+        seed=seed,
+        target=target,
+        crop_size=crop_size,
     )
     for name, value in (("steps", options.length(0)), ("continued_steps", continued_steps), ("batch", batch)):
         if not isinstance(value, int) or value < 1:

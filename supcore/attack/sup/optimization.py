@@ -51,7 +51,8 @@ class SupResult:
             in percent, and ``chosen_by`` the history column that the score belongs to.
             Without ``steps``, ``convergence`` is ``converged``, ``decided`` (the error exceeds 50 %), or ``growing``
             (the limit on the steps ended the attack, so the SUP may be far too weak). ``effort`` contains the
-            ``steps`` of all initializations, their number (``starts``), and the largest ``batch``.
+            ``steps`` of all initializations, their number (``starts``), and the largest ``batch``. Without
+            ``steps``, ``breadth`` is the value of that option.
     """
 
     history: list[Row]
@@ -158,7 +159,8 @@ def optimize_sup(
             f"{names}: the gradient is zero everywhere, so the SUP remains zero; attack a differentiable substitute, "
             "or use a stripe search, which needs no gradient"
         )
-    finish_sup(perturbation, header, *used)
+    one_start = {"effort": {"steps": options.length(len(training)), "starts": 1, "batch": options.batch}}
+    finish_sup(perturbation, header or one_start, networks[0].device, *used)
     with frozen(*networks):
         for attacked in networks:
             if attacked._foreign.search_options and len(validation):

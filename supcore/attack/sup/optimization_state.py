@@ -138,6 +138,9 @@ def checkpoint_settings(sup: StereoPerturbation, options: SupOptions) -> dict[st
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # the number of workers does not affect the result
     del settings["continued_steps"]  # a higher limit extends an attack
+    # The default is omitted, so that an attack resumes on any device, with the breadth that its checkpoint contains.
+    if options.breadth is None or not options.converges:
+        del settings["breadth"]
     if options._optimizer.selects_on_validation:
         settings["selection"] = "best"
     del settings["crop_size"]

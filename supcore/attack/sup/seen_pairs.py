@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from itertools import chain
 from typing import Any
 
+import torch
 from torch import nn
 
 from supcore.attack.options import SupOptions
@@ -18,18 +19,24 @@ from supcore.perturbation import StereoPerturbation
 MOST = 1000  # the maximum number of hashes in a file; 1000 hashes occupy 16 KB
 
 
-def finish_sup(sup: StereoPerturbation, entries: Mapping[str, Any], *used: tuple[StereoDataset, Sequence[int]]) -> None:
+def finish_sup(
+    sup: StereoPerturbation,
+    entries: Mapping[str, Any],
+    device: torch.device,
+    *used: tuple[StereoDataset, Sequence[int]],
+) -> None:
     """Record in a SUP how it was made, so that every file that :meth:`StereoPerturbation.save` writes contains this.
 
     Args:
         sup: the finished SUP. The pairs that it had seen before its optimization remain listed, and come first.
         entries: the header entries that describe the result.
+        device: the device that has finished the SUP. Its type is recorded.
         used: each dataset that was used to optimize or select the SUP, with the indices of the used pairs.
     """
     hashes = recorded_hashes(sup._header)
     for pairs, indices in used:
         hashes += [hash_in(pairs, index) for index in indices[:MOST]]
-    sup._header = {**entries, HEADER: list(dict.fromkeys(hashes))[:MOST]}
+    sup._header = {**entries, "device": device.type, HEADER: list(dict.fromkeys(hashes))[:MOST]}
 
 
 def drawn_pairs(count: int, options: SupOptions) -> list[int]:

@@ -48,7 +48,7 @@ class Start:
         favors_waves: whether its long steps emphasize the dominant frequencies. This strengthens attacks on undefended
             networks, whereas defended networks yield to patterns that are no waves.
         stream: distinguishes the crops of starts that would otherwise be equal.
-        score: its latest validation result in percent; negative before the first.
+        score: its latest validation result in percent; None before the first.
         errors: its validation results after each long round; None if it takes no part in these rounds.
         loss: the sum of its losses in the unfinished round.
     """
@@ -63,7 +63,7 @@ class Start:
     evades_check: bool = False
     favors_waves: bool = False
     stream: int = 0
-    score: float = -1.0
+    score: float | None = None
     errors: list[float] | None = None
     loss: float = 0.0
 
@@ -90,7 +90,7 @@ def variation_of(parent: Start, number: int, index: int, epsilon: float) -> Star
     name, change = list(VARIATIONS.items())[index]
     tiles = epsilon * emphasize_waves(change(parent.tiles)).sign()
     velocity = _WEIGHT_OF_VARIATION * divide_by_l1_norm(tiles)
-    return replace(parent, origin=f"start {number} {name}", tiles=tiles, velocity=velocity, stream=0, score=-1.0)
+    return replace(parent, origin=f"start {number} {name}", tiles=tiles, velocity=velocity, stream=0, score=None)
 
 
 def zero_starts(size: tuple[int, int], is_guarded: bool) -> list[Start]:

@@ -252,7 +252,8 @@ class UniversalAttack:
         """
 
         def loss_of(left: Tensor, right: Tensor) -> Tensor:
-            output = passes.output(*self.perturbation(left, right), self.generator, finest_only=self._ascends_nearness)
+            views = self.perturbation(left, right)
+            output = passes.output(*views, self.generator, finest_only=self._ascends_nearness, exact=self._is_exact)
             return nearness(output, target) if self._ascends_nearness else own_loss(passes.network, output, target)
 
         loss, gradients = passes.gradients(loss_of, left, right, exact=self._is_exact)

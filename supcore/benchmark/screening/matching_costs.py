@@ -172,7 +172,8 @@ def _lead_of_false_match(network: StereoNetwork, views: Tensor, reference: Tenso
 
 def _pixels_too_near(network: StereoNetwork, views: Tensor, reference: Tensor) -> Tensor:
     """Return a smooth count of the disparities that are over 3 px too large. A one-sided loss aligns the gradients."""
-    disparity = Passes.of(_with_few_iterations(network)).output(*views.split(1), finest_only=True).disparity
+    passes = Passes.of(_with_few_iterations(network))
+    disparity = passes.output(*views.split(1), finest_only=True, exact=False).disparity
     excess = (disparity - reference)[valid_pixels(reference)]
     return torch.sigmoid((excess - 3) / SOFTNESS).sum()
 

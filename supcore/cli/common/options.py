@@ -25,7 +25,7 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files import check_output
 from supcore.utils.files.package_files import expanded, resolve_path
 from supcore.utils.imports import make_own_code_importable
-from supcore.utils.validation.limits import LONGEST_SIDE
+from supcore.utils.validation.limits import LONGEST_SIDE, MOST_BREADTH
 
 if TYPE_CHECKING:
     from supcore.data.dataset import StereoDataset
@@ -383,6 +383,14 @@ image_size_option = click.option(
     metavar=ImageSize.name,
     help="Resize the pairs to this height and width, or pass stored to keep the size of the image files. [default: "
     "stored; with --dataset, the paper's size of 256x640]",
+)
+
+breadth_option = click.option(
+    "--breadth",
+    type=click.IntRange(1, MOST_BREADTH),
+    metavar="N",
+    help="Effort of the steps that continue an attack: each initialization from zero runs N times, and a step uses N² "
+    "times the crops. [default: 1 on a CPU, 2 on a GPU]",
 )
 
 

@@ -47,6 +47,8 @@ def add_commands(row: BenchmarkResult, network: str, weights: str | None, proofs
     words += _as_given(*PairOptions.__dataclass_fields__, "despite_doubts")
 
     settings = [*_as_given("protocol", "effort", "pool", "training_data", "recipe"), "--seed", str(row["seed"])]
+    # The defaults of these options depend on the machine.
+    settings += ["--device", row["device"], "--breadth", str(row["breadth"])]
     row["command"] = shlex.join(["supcore", "benchmark", *words, *settings])
     if proofs is None:
         return

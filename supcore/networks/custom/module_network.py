@@ -40,8 +40,8 @@ Size = tuple[int, int]
 class ModuleNetwork(StereoNetwork):
     """Wraps a user's module as ``net``. Its conventions are auto-detected on first use, once its weights are loaded.
 
-    Auto-detection runs at a single image size, so each new size is tested before it is used. The first batch with
-    several pairs is tested as well.
+    Auto-detection runs at a single image size, so each new size is tested before it is used. A module that fails on
+    a batch receives single pairs.
 
     Saved weights use the same parameter names as the file that was loaded, and include the conventions. A fine-tuned
     module therefore keeps the conventions that it was trained with.

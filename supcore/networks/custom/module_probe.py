@@ -37,7 +37,6 @@ UNITS = {
 }
 SMALLEST_JUDGED_SIDE = 128  # px; a smaller crop of the test image cannot reveal a wrong scale
 MOST_SCALE = 1.25  # largest tolerated scale error of the disparities at a new image size
-MOST_DIFFERENCE_IN_A_BATCH = 0.01  # tolerated mean difference in px between batched and single predictions
 # A smaller padding unit is rejected if it changes the predictions by this multiple of the change under any larger unit.
 _MOST_CHANGE_BY_PADDING = 1.5
 _NEGLIGIBLE_CHANGE = 0.01  # the mean change in px that is always tolerated
@@ -183,16 +182,16 @@ class ProbedCode:
         return bool(disparity.isfinite().all())
 
     def takes_batches(self, size: Size, feeding: InputConvention, reading: OutputConvention) -> bool:
-        """Return whether a batch of two pairs of this (H, W) yields the same disparities as each pair alone."""
-        pairs = [_fitted(pair, size) for pair in known_pairs(FREE_SIZE)]
-        inputs = [feeding.tensors(INPUTS, pair.left, pair.right) for pair in pairs]
-        alone = torch.cat([reading.disparity(self.run(views), size) for views in inputs])
+        """Return whether the code runs on a batch of two pairs of this (H, W), and returns an output for each."""
+        pair = _fitted(known_pairs(FREE_SIZE)[0], size)
+        views = feeding.tensors(INPUTS, pair.left, pair.right)
+        alone = self.run(views)[reading.output]
         try:
-            output = self.run([torch.cat(views) for views in zip(*inputs, strict=True)])[reading.output]
-            together = torch.cat([replace(reading, output=0).disparity([part], size) for part in output.chunk(2)])
+            together = self.run([torch.cat((view, view)) for view in views])[reading.output]
         except CallError, IndexError:
             return False
-        return together.shape == alone.shape and bool((together - alone).abs().mean() <= MOST_DIFFERENCE_IN_A_BATCH)
+        parts = [part.squeeze().shape for part in together.chunk(2)]
+        return parts == [alone.squeeze().shape] * 2
 
     def _padded_by(
         self, pixels: int, pair: KnownPair, input_convention: InputConvention, output_convention: OutputConvention

@@ -1,13 +1,13 @@
 """The one path of all passes through a frozen network: predictions, errors and gradients.
 
-Start reading at :class:`Passes`. ``batch_size`` chooses how many pairs a pass carries. The other modules concern only
-GPUs: ``arithmetic`` selects the precision and the memory format, and ``replay`` runs repeated passes as CUDA graphs.
+Start reading at :class:`Passes`. ``batch_size`` chooses how many pairs a pass carries, ``precision`` selects its
+precision and memory format, and ``replay`` runs repeated passes on a GPU as CUDA graphs.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from functools import partial
 from typing import Any, ClassVar, Self, TypeGuard
 from weakref import WeakValueDictionary
@@ -24,9 +24,9 @@ from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 from supcore.networks.guard.network import unguarded
 from supcore.networks.output_checks import network_name, refuse_not_finite
-from supcore.networks.passes.arithmetic import Forward, arithmetic
 from supcore.networks.passes.batch_size import Batches, suitable_size
-from supcore.networks.passes.replay import Replays
+from supcore.networks.passes.precision import Forward, pass_precision, using_precision
+from supcore.networks.passes.replay import Replays, maps_of
 from supcore.networks.spec.architecture import Architecture
 from supcore.utils.runtime.device import upload
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
@@ -46,8 +46,10 @@ class Passes:
     network by itself. A ``with`` block freezes it once for a *round* of many passes, in which the caller must not
     change it. The :meth:`require` conditions are read when the round ends.
 
-    An ``exact`` pass computes in the network's ``precision``, and never in TensorFloat-32. Every reported error is
-    exact. Searches may pass ``exact=False``, see :mod:`~supcore.networks.passes.arithmetic`.
+    Every reported error is the :meth:`measure` of an ``exact`` prediction, usually from :meth:`reported`. Such a
+    prediction depends neither on PyTorch's global precision settings nor on the other pairs of its batch: a network
+    that is not built in receives one pair at a time. Searches may pass ``exact=False``, which allows batches and a
+    lower precision, see :mod:`~supcore.networks.passes.precision`.
 
     Attributes:
         network: the network.
@@ -57,7 +59,7 @@ class Passes:
         >>> from supcore.networks import load_pretrained
         >>> left, right = torch.rand(2, 1, 3, 64, 128)
         >>> with Passes.of(load_pretrained("psmnet", "demo")) as passes:
-        ...     errors = passes.errors(left, right, passes.predict(left, right))
+        ...     errors = passes.measure(passes.reported(left, right).disparity, passes.predict(left, right))
         ...     loss, gradients = passes.gradients(lambda *views: passes.output(*views).disparity.mean(), left, right)
         >>> errors.tolist(), gradients[0].shape
         ([[0.0]], torch.Size([1, 3, 64, 128]))
@@ -73,7 +75,6 @@ class Passes:
         self._unread: list[tuple[Tensor, Callable[[], object]]] = []
         self._rounds: list[ExitStack] = []
         self._is_frozen = False
-        self._is_exact = True
         self._has_gradient = False
 
     @classmethod
@@ -123,6 +124,20 @@ class Passes:
 
         return self._batches.setdefault(("given", left.device, *left.shape), Batches(len(left))).attempt(in_parts)
 
+    def reported(self, left: Tensor, right: Tensor, *, is_clean: bool = False, all_maps: bool = False) -> StereoOutput:
+        """Predict the maps from which errors are reported, and :meth:`require_finite` disparities.
+
+        Args:
+            left: N×3×H×W in [0, 1].
+            right: the right images, in the same shape and range.
+            is_clean: whether the pairs are unperturbed.
+            all_maps: whether to return the network's whole output, such as a guard's, instead of only the disparity.
+        """
+        with torch.no_grad():
+            output = self.output(left, right) if all_maps else StereoOutput(self.predict(left, right))
+        self.require_finite(output.disparity, is_clean=is_clean)
+        return output
+
     def errors(
         self,
         left: Tensor,
@@ -130,21 +145,20 @@ class Passes:
         reference: Tensor,
         metrics: Sequence[Metric] = (d1_error,),
         *,
-        seed: int | None = None,
+        seed: int,
         exact: bool = True,
     ) -> Tensor:
-        """Predict perturbed pairs, and return their N×M float64 errors. Pixels that are not finite count as wrong.
+        """Return the N×M float64 errors by which a search compares pairs. Pixels that are not finite count as wrong.
 
         Args:
             left: N×3×H×W in [0, 1].
             right: the right images, in the same shape and range.
             reference: N×1×H×W disparities in pixels.
             metrics: the M metrics.
-            seed: the seed of a stochastic network, which then treats all pairs alike. None uses the network's own seed,
-                as a reported error does, and also reports predictions that are not finite.
+            seed: the seed of a stochastic network, which then treats all pairs alike.
             exact: see the class. On a CPU, False lets a third-party network use our kernels.
         """
-        generator = None if seed is None else torch.Generator().manual_seed(seed)
+        generator = torch.Generator().manual_seed(seed)
         with self._frozen():
             options = self._random_options(left[:1], generator)
             if "noise" in options:
@@ -152,18 +166,22 @@ class Passes:
             if not exact:
                 options |= self.network._foreign.search_options
             disparity = self._predict(left, right, options, exact)
-        if seed is None:
-            self.require_finite(disparity, is_clean=False)
         return self.measure(disparity, reference, metrics)
 
     @staticmethod
     def measure(disparity: Tensor, reference: Tensor, metrics: Sequence[Metric] = (d1_error,)) -> Tensor:
-        """Return the :meth:`errors` of N×1×H×W disparities that have already been predicted."""
+        """Return the N×M float64 errors of N×1×H×W disparities against a reference, one column for each metric."""
         columns = [metric(disparity, reference) for metric in metrics]
         return torch.stack([column.to(disparity.device, torch.float64) for column in columns], dim=1)
 
     def output(
-        self, left: Tensor, right: Tensor, generator: torch.Generator | None = None, *, finest_only: bool = False
+        self,
+        left: Tensor,
+        right: Tensor,
+        generator: torch.Generator | None = None,
+        *,
+        finest_only: bool = False,
+        exact: bool = True,
     ) -> StereoOutput:
         """Return all maps that a loss may need. Within :meth:`gradients`, they are differentiable.
 
@@ -172,12 +190,8 @@ class Passes:
         # Third-party networks may recompute or compile parts of their backward pass.
         saves_memory = Architecture.of(self.network).is_built_in and left[:, 0].numel() >= _MANY_PIXELS
         options = self._random_options(left, generator)
-        with self._frozen(), arithmetic(self.network, self._is_exact):
-            forward = Forward(self.network, "finest" if finest_only else "all", self._is_exact)
-            saving = MemorySavingBackward() if saves_memory else nullcontext()
-            output = self._replays.run(forward, left, right, options, saving)
-        self._count(left, torch.is_grad_enabled())
-        return output
+        forward = Forward(self.network, "finest" if finest_only else "all", exact)
+        return self._run(forward, left, right, options, MemorySavingBackward() if saves_memory else nullcontext())
 
     def gradients(
         self, loss_of: Callable[..., Tensor], *inputs: Tensor, exact: bool = True
@@ -188,7 +202,7 @@ class Passes:
             loss_of: computes one or several losses from the inputs, usually by calling :meth:`output`.
             inputs: images or tiles. A leaf that requires gradients is used as it is, so the loss may also depend on
                 tensors that were computed from it before. Inputs that the loss ignores get zeros.
-            exact: see the class.
+            exact: the precision of the backward pass, see the class. Pass the same value to :meth:`output`.
 
         Raises:
             NoGradientError: a part of the network is not differentiable.
@@ -197,16 +211,15 @@ class Passes:
         """
         network = self.network
         name = network_name(network)
-        self._is_exact = exact
+        precision = using_precision(network.device, pass_precision(network, exact))
         try:
-            with self._frozen(), torch.inference_mode(False), torch.enable_grad(), arithmetic(network, exact):
+            with self._frozen(), torch.inference_mode(False), torch.enable_grad(), precision:
                 leaves = [_as_leaf(tensor) for tensor in inputs]
                 loss = loss_of(*leaves)
                 found: Sequence[Tensor | None] = [None] * len(leaves)
                 if loss.requires_grad:
                     found = network._foreign.gradients(network, loss.sum(), leaves)
         finally:
-            self._is_exact = True
             self._replays.end_pass()
         if all(gradient is None for gradient in found):
             raise NoGradientError(f"{name}: its output has no gradient; {WITHOUT_GRADIENT}")
@@ -305,10 +318,30 @@ class Passes:
                 weight.requires_grad_(True)
 
     def _predict(self, left: Tensor, right: Tensor, options: dict[str, Any], exact: bool) -> Tensor:
-        with self._frozen(), torch.no_grad(), arithmetic(self.network, exact):
-            output = self._replays.run(Forward(self.network, "prediction", exact), left, right, options, nullcontext())
-        self._count(left, False)
-        return output.disparity
+        with torch.no_grad():
+            return self._run(Forward(self.network, "prediction", exact), left, right, options, nullcontext()).disparity
+
+    def _run(
+        self,
+        forward: Forward,
+        left: Tensor,
+        right: Tensor,
+        options: dict[str, Any],
+        when_plain: AbstractContextManager[Any],
+    ) -> StereoOutput:
+        """Run every forward pass. The arguments are those of :meth:`~supcore.networks.passes.replay.Replays.run`."""
+        # No test can show that third-party code keeps the pairs of a batch apart.
+        may_be_reported = forward.exact and not torch.is_grad_enabled()
+        size = 1 if may_be_reported and not Architecture.of(self.network).is_built_in else len(left)
+        parts = zip(left.split(size), right.split(size), strict=True) if size < len(left) else [(left, right)]
+
+        outputs = []
+        forward.record_precision()
+        with self._frozen(), using_precision(self.network.device, forward.precision):
+            for views in parts:
+                outputs.append(self._replays.run(forward, *views, options, when_plain))
+                self._count(views[0], torch.is_grad_enabled())
+        return _concatenated(outputs)
 
     def _random_options(self, left: Tensor, generator: torch.Generator | None) -> dict[str, Any]:
         """Return the arguments for a stochastic network. A CUDA graph needs the random numbers as inputs."""
@@ -328,6 +361,14 @@ def frozen(*networks: StereoNetwork) -> Iterator[list[Passes]]:
     """Begin a round of each network, see :class:`Passes`."""
     with ExitStack() as stack:
         yield [stack.enter_context(Passes.of(network)) for network in networks]
+
+
+def _concatenated(outputs: Sequence[StereoOutput]) -> StereoOutput:
+    """Join the outputs of several passes into the output of one batch."""
+    if len(outputs) == 1:
+        return outputs[0]
+    maps = map(torch.cat, zip(*map(maps_of, outputs), strict=True))
+    return outputs[0].with_maps(lambda _: next(maps))
 
 
 def _modules_of(network: nn.Module) -> list[nn.Module]:

@@ -20,8 +20,6 @@ MOST_PIXELS_ON_CPU = 100_000
 ON_GPU = 64  # the initial GPU batch size, which is reduced if memory runs out
 MOST_PIXELS_ON_GPU = 64 * 256 * 320  # the maximum pixels per view in a GPU batch, summed over its pairs
 _FEWER_IF_LARGE = 4  # larger networks fill a GPU with this many times fewer pixels
-# The largest mean disparity change, in px, that batching may cause. Rounding cannot explain a larger change.
-MOST_CHANGE_BY_BATCH = 0.01
 # Many GPU kernels use 32-bit indices, and fail or return zeros for larger tensors (PyTorch issue 141831).
 _MOST_ELEMENTS = 2**31 - 1
 # The error messages of cuDNN, CUDA and PyTorch for oversized tensors. The GPU remains usable after these errors.
@@ -31,11 +29,11 @@ _TOO_LARGE = re.compile(
 
 
 def suitable_size(network: StereoNetwork, pairs: Sequence[StereoPair]) -> int:
-    """Choose the batch size for a network and pairs of equal size. It is 1 if batching affects the predictions."""
+    """Choose the batch size for a network and pairs of equal size. It is 1 if the network accepts no batch."""
     height, width = pairs[0].disparity.shape[-2:]
     if network.device.type == "cpu":
         return ON_CPU if network._has_few_channels and height * width <= MOST_PIXELS_ON_CPU else 1
-    if _has_onnx_file(network) or not _keeps_pairs_apart(network, pairs):
+    if _has_onnx_file(network) or not _accepts_batches(network, pairs[0]):
         return 1
     by_pixels = MOST_PIXELS_ON_GPU // (height * width * (1 if network._has_few_channels else _FEWER_IF_LARGE))
     by_elements = _MOST_ELEMENTS // _largest_tensor(network, pairs[0])
@@ -102,20 +100,16 @@ def _largest_tensor(network: StereoNetwork, pair: StereoPair) -> int:
     return sizes.largest
 
 
-def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> bool:
-    """Return whether predictions are independent of the batch. Batch statistics or randomness can violate this."""
+def _accepts_batches(network: StereoNetwork, pair: StereoPair) -> bool:
+    """Return whether a search can pass several pairs at once."""
     if Architecture.of(network).is_built_in:
         return True
-    left, right = stack_pairs([pairs[0], pairs[len(pairs) - 1]]).views(network.device)
-
-    def predict(first: int) -> torch.Tensor:
-        options = network.random_options(torch.Generator().manual_seed(0))
-        with forked_random_state(left.device, 0):
-            return network.predict(left[first:], right[first:], **options)
-
-    alone = predict(1)
-    try:
-        in_batch = predict(0)[1:]
-    except RuntimeError, AssertionError, ValueError, SupError:  # the network only supports a batch size of 1
+    if network.takes_generator:  # the candidates of a batch would receive different random numbers
         return False
-    return float((in_batch - alone).abs().mean()) < MOST_CHANGE_BY_BATCH
+    left, right = stack_pairs([pair, pair]).views(network.device)
+    try:
+        with forked_random_state(left.device):
+            network.predict(left, right)
+    except RuntimeError, AssertionError, ValueError, SupError:
+        return False
+    return True

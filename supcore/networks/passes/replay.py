@@ -21,7 +21,7 @@ from supcore.errors import sanitized
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.alterations import is_altered
 from supcore.networks.output_checks import network_name
-from supcore.networks.passes.arithmetic import Forward, is_tuned, pass_precision
+from supcore.networks.passes.precision import Forward, is_tuned
 from supcore.networks.spec.architecture import Architecture
 
 logger = logging.getLogger(__name__)
@@ -82,7 +82,7 @@ class Replays:
         when_plain: AbstractContextManager[Any],
     ) -> StereoOutput:
         """Compute ``forward(left, right, **options)``, from a graph if possible, and otherwise in ``when_plain``."""
-        if self._state is None or options.keys() - {"noise"} or torch.is_autocast_enabled("cuda"):
+        if self._state is None or options.keys() - {"noise"}:
             with when_plain:
                 return forward(left, right, **options)
 
@@ -106,9 +106,8 @@ class Replays:
     def _replay_for(self, forward: Forward, inputs: Sequence[Tensor]) -> Replay | None:
         """Count a pass, and return its graph after capturing or compiling it if that is due."""
         is_deterministic = torch.are_deterministic_algorithms_enabled()
-        precision = pass_precision(forward.network, forward.exact)
         of_inputs = (inputs[0].shape, inputs[0].dtype, len(inputs))
-        key = (forward.maps, precision, torch.is_grad_enabled(), is_deterministic, *of_inputs)
+        key = (forward.maps, forward.precision, torch.is_grad_enabled(), is_deterministic, *of_inputs)
         self._counts[key] += 1
         has_room = len(self._graphs) < MOST_GRAPHS and self._shortages < MOST_SHORTAGES
         if key not in self._graphs and self._counts[key] > PLAIN_PASSES and has_room:
@@ -137,7 +136,7 @@ class Replays:
                     self._memory = torch.cuda.graph_pool_handle(), torch.cuda.Stream()
                 assert self._memory is not None
                 expected = _results(plain, inputs)
-                rounding = _ROUNDING[pass_precision(network, forward.exact)]
+                rounding = _ROUNDING[forward.precision]
                 rounded = _results(plain, [(1 - rounding) * tensor for tensor in inputs])
 
                 run = _with_noise(forward.tuned(compiles=True)) if compiles else plain
@@ -182,7 +181,7 @@ class Replay:
 
         with _capturing(self._forward, pool, stream):
             output = run(*self._inputs)
-        maps = _maps_of(output)
+        maps = maps_of(output)
         self._output = output.with_maps(Tensor.detach)
         if self._backward is not None:
             self._of_maps = [torch.zeros_like(each) for each in maps]
@@ -204,7 +203,7 @@ class _Replayed(torch.autograd.Function):
         for fixed, given in zip(replay._inputs, inputs, strict=True):
             fixed.detach().copy_(given)
         replay._forward.replay()
-        return tuple(each.clone() for each in _maps_of(replay._output))
+        return tuple(each.clone() for each in maps_of(replay._output))
 
     @staticmethod
     def backward(ctx: Any, *of_maps: Tensor) -> tuple[Tensor | None, ...]:
@@ -234,7 +233,7 @@ def agrees(found: Sequence[Tensor], expected: Sequence[Tensor], rounded: Sequenc
 def _results(run: Run, inputs: Sequence[Tensor]) -> list[Tensor]:
     """Return the maps of a pass and, if gradients are enabled, the gradients of their means for both views."""
     leaves = _leaves(inputs)
-    maps = _maps_of(run(*leaves))
+    maps = maps_of(run(*leaves))
     results = [each.detach() for each in maps]
     if torch.is_grad_enabled():
         results += torch.autograd.grad([each.mean() for each in maps], leaves[:2])
@@ -249,7 +248,7 @@ def _leaves(inputs: Sequence[Tensor]) -> list[Tensor]:
     return copies
 
 
-def _maps_of(output: StereoOutput) -> list[Tensor]:
+def maps_of(output: StereoOutput) -> list[Tensor]:
     """List the maps of an output in the order in which ``with_maps`` visits them."""
     named = [value for name, value in vars(output).items() if name != "auxiliary"]
     return [*named, *output.auxiliary]

@@ -447,6 +447,7 @@ def to_table(rows: Sequence[BenchmarkResult]) -> pd.DataFrame:
     # Keep column positions stable: `command` precedes the newer columns only on the public leaderboard.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
     last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *KEYS, "scene_stripes", "convergence"]
+    last += ["device", "breadth", "reported_precision"]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]

@@ -14,10 +14,10 @@ from torch import Tensor
 
 from supcore.evaluation.predictions import check_positive
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.output_checks import OutputCheck, is_of_library, network_name
+from supcore.networks.passes import Passes
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.style import PAGE_WIDTH, styled
 from supcore.reporting.tabular.selection import MEDIAN, WORST, Scene, chosen_scenes  # noqa: F401 (re-exported)
@@ -90,12 +90,13 @@ def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor
         right: the right image.
     """
     perturbed_left, perturbed_right = sup(left, right)
-    clean = network.predict(left, right)
-    attacked = network.predict(perturbed_left, perturbed_right)
+    passes = Passes.of(network)
+    clean = passes.predict(left, right)
+    attacked = passes.predict(perturbed_left, perturbed_right)
     OutputCheck()(network_name(network), left, right, clean, is_foreign=not is_of_library(network))
     doubt_repetition(network, left, right)
     check_positive(network, bool((clean > 0).any()))
-    moved = float(d1_error(attacked, clean))
+    moved = float(passes.measure(attacked, clean))
 
     aspect = left.shape[-1] / left.shape[-2]
     if aspect > 2:  # use two rows, because four wide pictures in one row would be too small

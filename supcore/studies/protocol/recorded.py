@@ -45,7 +45,7 @@ def recorded_facts(
             provenance = read_json(file.with_suffix(".json"))
             facts = networks.setdefault(file.parents[1].name, {})
             facts |= provenance["settings"].get("network_input", {})
-            facts["precision"] = provenance["device"]["precision"]
+            facts["precision"] = provenance["device"].get("reported_precision") or provenance["device"]["precision"]
 
     precisions: dict[str, set[str]] = {}
     starts = []

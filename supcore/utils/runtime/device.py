@@ -10,7 +10,7 @@ import re
 import sys
 import warnings
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, Literal
 
 import numpy as np
@@ -48,10 +48,20 @@ def use_full_float32() -> None:
     cudnn: Any = torch.backends.cudnn
     cudnn.conv.fp32_precision = cudnn.rnn.fp32_precision = "ieee"
     # The same settings let some CPUs round to TensorFloat-32 or bfloat16.
+    for operator in _rounding_cpu_operators():
+        operator.fp32_precision = "ieee"
+
+
+def has_full_float32_on_cpu() -> bool:
+    """Return whether PyTorch's global settings keep the full precision of float32 operations on a CPU."""
+    return not _rounding_cpu_operators()
+
+
+def _rounding_cpu_operators() -> list[Any]:
+    """Return the settings of the CPU operators that may round float32 to a lower precision."""
     mkldnn: Any = torch.backends.mkldnn
-    for operator in (mkldnn.conv, mkldnn.rnn, mkldnn.matmul):
-        if operator.fp32_precision not in ("none", "ieee"):
-            operator.fp32_precision = "ieee"
+    operators = (mkldnn.conv, mkldnn.rnn, mkldnn.matmul)
+    return [operator for operator in operators if operator.fp32_precision not in ("none", "ieee")]
 
 
 def upload(tensor: Tensor, device: torch.device | str) -> Tensor:
@@ -170,6 +180,13 @@ def full_precision(tensor: Tensor) -> Any:
     if not _has_autocast(device):
         return nullcontext()
     return torch.autocast(device, enabled=False)
+
+
+def without_autocast(device: torch.device) -> AbstractContextManager[Any]:
+    """Return a context that suspends autocast on a device. It costs nothing if autocast is disabled."""
+    if _has_autocast(device.type) and torch.is_autocast_enabled(device.type):
+        return torch.autocast(device.type, enabled=False)
+    return nullcontext()
 
 
 def _has_autocast(device: str) -> bool:

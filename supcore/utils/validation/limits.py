@@ -11,6 +11,7 @@ MOST_STEPS = 10_000_000
 LARGEST_BATCH = 4096
 LONGEST_SIDE = 16_384  # of an image, a crop or a tile, in pixels
 MOST_EFFORT = 1000  # of the benchmark, whose steps grow with it
+MOST_BREADTH = 8  # the crops of a step grow with its square
 
 
 def check_limit(name: str, value: object, limit: int) -> None:

@@ -30,7 +30,7 @@ def benchmark_attacks(plan: Plan, network: str) -> dict[str, Any]:
     attacks = {"protocol": plan.config.get("benchmark"), "target_only": plan.target_only(network)}
     if plan.config.get("benchmark_effort", 1) != 1:  # omit the default, so that earlier results stay up to date
         attacks["effort"] = plan.config["benchmark_effort"]
-    return attacks
+    return attacks | plan.breadth_setting()
 
 
 def benchmark_conditions(plan: Plan) -> dict[str, dict[str, Conditions]]:

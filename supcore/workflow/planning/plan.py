@@ -13,6 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from supcore.attack.options import default_breadth
 from supcore.data.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked_here
 from supcore.data.download.registry import Checkpoint, HubSource, Registry, WeightsEntry
 from supcore.data.layouts import GENERATED_LAYOUTS, find_layout
@@ -424,6 +425,16 @@ class Plan:
     def default_selection(self) -> str:
         """The checkpoint that an optimization or fine-tuning keeps by default in this mode: ``best`` or ``last``."""
         return "best" if self.config["mode"] == "as_published" else "last"
+
+    def breadth_setting(self, own: int | None = None) -> dict[str, int]:
+        """Return the key ``breadth``, or a source's ``own`` value, as an entry for the params of a job.
+
+        The device's default is omitted, so that writing it into the configuration keeps all results up to date.
+        """
+        breadth = own or self.config.get("breadth")
+        if breadth in (None, default_breadth(self.config["device"])):
+            return {}
+        return {"breadth": breadth}
 
     def sources_made_by(self, way: str) -> list[str]:
         """Return the sources that use ``way``, one of :data:`~supcore.workflow.planning.sup_sources.WAYS`."""

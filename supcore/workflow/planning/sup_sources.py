@@ -48,6 +48,7 @@ GRADIENT_KEYS = (
     "batch",
     "steps",
     "continued_steps",
+    "breadth",  # overrides the top-level key; `sups` itself has no `breadth`
     "further_steps",
     "store_clean",
     "checkpoint_every",

@@ -187,6 +187,6 @@ def test_the_expected_work_includes_the_validations_of_the_continued_attack():
     fold = Fold(1, PAIRS[:2], PAIRS[2:4], [], [], PAIRS[:2], [])
     tiles = torch.stack((KEY.left, KEY.right))
     with counting_passes(network, run.progress):
-        white_box.continue_attack(network, tiles, fold, 64, "long rounds", "stage", run, {})
+        white_box.continue_attack(network, tiles, fold, 64, 1, "long rounds", "stage", run, {})
     assert run.progress.done.predictions > 0
     assert list(run.progress.added.values()) == [run.progress.done]

@@ -37,6 +37,7 @@ def test_a_step_size_selects_the_optimizer_of_the_paper(tmp_path):
     [
         *((["--step-rule", name], f"{name} was removed; use multistart") for name in REMOVED_OPTIMIZERS),
         (["--continued-steps", 64, "--steps", 8], "applies only to multistart without --steps"),
+        (["--breadth", 2, "--steps", 8], "--breadth: applies only to multistart without --steps"),
         (["--stripes", 20_001], "1<=x<=20000"),
     ],
 )

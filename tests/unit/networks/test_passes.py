@@ -1,20 +1,32 @@
 """What the passes of a GPU compute, as far as a CPU can tell. tests/gpu/test_passes.py has the rest."""
 
 import copy
+from dataclasses import replace
+from unittest.mock import patch
 
+import pandas as pd
 import pytest
 import torch
 import torch.nn.functional as F
+from torch._subclasses import FakeTensorMode
 
-from supcore import guard
+from supcore import StereoPerturbation, guard
+from supcore.evaluation import evaluate_pairs
+from supcore.evaluation.conditions import Condition
+from supcore.evaluation.outputs import write_outputs
+from supcore.evaluation.per_image_errors import evaluate
+from supcore.evaluation.predictions import Target
 from supcore.networks.fast.concatenation_convolution import _whole_volume
 from supcore.networks.fast.soft_argmin import _fusible
 from supcore.networks.layers.cost_volume import concatenation_volume
 from supcore.networks.layers.regression import expected_disparity
 from supcore.networks.passes import Passes
-from supcore.networks.passes.arithmetic import Forward
-from supcore.networks.passes.replay import _maps_of, _results, _state_of
-from tests.toy_network import gradients_of_mean
+from supcore.networks.passes.precision import VARIABLE, Forward, using_precision
+from supcore.networks.passes.replay import _results, _state_of, maps_of
+from supcore.utils.process.torch_settings import restoring_torch_settings
+from supcore.utils.runtime.provenance import USED_BACKENDS
+from tests.toy_network import Toy, gradients_of_mean
+from tests.unit.networks.small import untrained
 
 
 def test_a_network_is_frozen_only_within_a_round(toy_network, images):
@@ -25,6 +37,83 @@ def test_a_network_is_frozen_only_within_a_round(toy_network, images):
         assert Passes.of(toy_network) is passes
     assert toy_network.training
     assert all(weight.requires_grad and weight.grad is None for weight in toy_network.parameters())
+
+
+class Brightened(Toy):
+    """It divides its images by their maximum, which is that of the whole batch."""
+
+    def estimate(self, left, right, **options):
+        return super().estimate(left / left.max(), right / right.max(), **options)
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_the_errors_of_a_pair_do_not_depend_on_its_batch(make_pairs, is_guarded):
+    bright = make_pairs(1)[0]
+    pairs = [bright, replace(bright, left=bright.left // 2, right=bright.right // 2)]
+    network = guard(Brightened()) if is_guarded else Brightened()
+    targets = (Target(network, pairs, batch=batch, with_state=is_guarded) for batch in (1, 2))
+    pd.testing.assert_frame_equal(*(evaluate(target, [Condition("none")]) for target in targets))
+
+
+def test_global_precision_settings_reach_no_reported_pass_and_remain(toy_network, make_pairs, tmp_path):
+    def settings():
+        mkldnn = torch.backends.mkldnn
+        return mkldnn.conv.fp32_precision, mkldnn.matmul.fp32_precision, torch.is_autocast_enabled("cpu")
+
+    # Only some CPUs round with these settings, so the test reads what the layers find.
+    seen = set()
+    toy_network.features.register_forward_hook(lambda *_: seen.add(settings()))
+    pairs = make_pairs(1)
+    sup = StereoPerturbation((16, 16), (32, 64), 0.02)
+    with restoring_torch_settings(), torch.autocast("cpu", torch.bfloat16):
+        torch.set_float32_matmul_precision("medium")
+        torch.backends.mkldnn.conv.fp32_precision = "bf16"
+        evaluate_pairs(toy_network, sup, pairs)
+        write_outputs(toy_network, pairs, sup, tmp_path)
+        gradients_of_mean(toy_network, *pairs[0].views())
+        assert settings() == ("bf16", "bf16", True)
+    assert seen == {("ieee", "ieee", False)}
+
+
+@pytest.fixture
+def on_hopper(monkeypatch):
+    """Return a function that moves a network to a GPU with matrix units, without its values."""
+    monkeypatch.setattr(torch.cuda, "get_device_capability", lambda device: (9, 0))
+    with FakeTensorMode():
+        mean = torch.empty(1, 3, 1, 1, device="cuda")
+
+    def moved(network):
+        network._mean = mean
+        return network
+
+    return moved
+
+
+@pytest.mark.parametrize(
+    ("name", "precisions"),
+    [
+        ("psmnet", ["tf32", "float32", "bfloat16"]),
+        ("psmnet_deform6", ["float32", "float32", "bfloat16"]),
+        ("anynet", ["float32", "float32", "tf32"]),
+        ("guarded psmnet", ["float32", "float32", "tf32"]),
+    ],
+)
+def test_the_precisions_of_a_gpu(on_hopper, name, precisions, monkeypatch):
+    """They are those of a reported prediction, of an exact loss, and of a search."""
+    network = untrained(name.removeprefix("guarded "))
+    network = on_hopper(guard(network) if name.startswith("guarded") else network)
+    passes = [Forward(network, "prediction", True), Forward(network, "all", True), Forward(network, "all", False)]
+    assert [each.precision for each in passes] == precisions
+    for forward in passes:
+        with using_precision(network.device, forward.precision):
+            assert (torch.backends.cudnn.conv.fp32_precision == "tf32") == (forward.precision != "float32")
+            assert torch.backends.cuda.matmul.fp32_precision != "tf32"
+
+    with patch.dict(USED_BACKENDS, clear=True):
+        passes[0].record_precision()
+        assert USED_BACKENDS.get("reported_precision", "float32") == precisions[0]
+    monkeypatch.setenv(VARIABLE, "plain")
+    assert {each.precision for each in passes} == {"float32"}
 
 
 def test_a_copy_belongs_to_the_copy_of_its_network(toy_network):
@@ -47,14 +136,14 @@ def test_the_tuned_pass_has_the_maps_and_gradients_of_the_network(small_network,
 
 def test_the_maps_of_a_guard_keep_their_places(small_network, images):
     output = guard(small_network).eval()(*images)
-    maps = iter(_maps_of(output))
+    maps = iter(maps_of(output))
     rebuilt = output.with_maps(lambda _: next(maps))
     assert all(getattr(rebuilt, name) is value for name, value in vars(output).items())
 
 
 def test_the_maps_of_a_network_keep_their_places(small_network, images):
     output = small_network.eval()(*images)
-    maps = iter(_maps_of(output))
+    maps = iter(maps_of(output))
     rebuilt = output.with_maps(lambda _: next(maps))
     assert list(map(id, (rebuilt.disparity, *rebuilt.auxiliary))) == list(
         map(id, (output.disparity, *output.auxiliary))

@@ -1,18 +1,21 @@
 """The long rounds of ``multistart``: their schedule, when they end, and that they resume to the same bytes."""
 
+import copy
+
 import pytest
 import torch
 from safetensors import safe_open
 
 from supcore import StereoPerturbation, make_sup
 from supcore.attack.options import Goal, SupOptions
-from supcore.attack.sup import multistart, schedule
+from supcore.attack.sup import schedule
 from supcore.attack.sup.multistart import Multistart
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.reference_pairs import ReferencePairs, usable_pairs
 from supcore.attack.sup.starts import one_period
 from supcore.data.dataset import StereoPair
 from supcore.data.given_pairs import given_pairs
+from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.utils.runtime.resume import read_state, save_checkpoint
 
@@ -37,7 +40,7 @@ class Linear(StereoNetwork):
         self.passes += 1
         if self.passes == self.last_pass:
             raise KeyboardInterrupt
-        change = left.mean(1, keepdim=True) * (torch.arange(left.shape[2]) < self.rows)[:, None]
+        change = left.mean(1, keepdim=True) * (torch.arange(left.shape[2], device=left.device) < self.rows)[:, None]
         return [4 + change * torch.where(change > 0, *self.gains)]
 
     def loss(self, output, target):
@@ -60,7 +63,7 @@ def long_rounds(network, state, given=None, scope="long rounds", **options):
 def quick_rounds(monkeypatch):
     monkeypatch.setattr(schedule, "FIRST_ROUND", 16)
     monkeypatch.setattr(schedule, "PATIENCE", 96)
-    monkeypatch.setattr(multistart, "FIRST_ROUND", 16)
+    monkeypatch.setattr("supcore.attack.sup.long_rounds.FIRST_ROUND", 16)
 
 
 @pytest.mark.parametrize(("gains", "sign"), [((4.0, 1.0), 1), ((1.0, 4.0), -1)])
@@ -91,6 +94,32 @@ def test_a_higher_limit_extends_an_attack_that_was_still_growing():
     extended, expected = long_rounds(Linear(), state), long_rounds(Linear(), complete)
     assert (extended.header(), state["history"]) == (expected.header(), complete["history"])
     assert extended.tiles.equal(expected.tiles)
+
+
+def test_a_greater_breadth_repeats_the_starts_from_zero_and_takes_more_crops():
+    result = long_rounds(Linear(), {}, breadth=3, continued_steps=16)
+    assert (result.effort, result.header()["breadth"]) == ({"steps": 16, "starts": 4 + 3 * 2, "batch": 9}, 3)
+
+
+@pytest.mark.parametrize("breadth", [0, 9, 1.5, True])
+def test_an_invalid_breadth_is_refused(breadth):
+    with pytest.raises(SupError, match="choose an integer from 1 to 8"):
+        SupOptions(breadth=breadth)
+
+
+@pytest.mark.parametrize("breadth", [1, 2])
+def test_a_state_of_0_15_0_resumes_with_the_breadth_that_its_device_chose(breadth):
+    """That release stored no breadth, and a score of -1 for the starts that it had not yet validated."""
+    state = {}
+    long_rounds(Linear(), state, breadth=breadth, batch=2, continued_steps=16)
+    earlier = copy.deepcopy(state)
+    del earlier["long"]["breadth"]
+    for start in earlier["starts"]:
+        start["score"] = -1.0 if start["score"] is None else start["score"]
+    found, expected = (long_rounds(Linear(), each, batch=2, continued_steps=32) for each in (earlier, state))
+    assert found.breadth == breadth
+    assert (found.header(), earlier["history"]) == (expected.header(), state["history"])
+    assert [start["score"] for start in earlier["starts"]] == [start["score"] for start in state["starts"]]
 
 
 def test_given_tiles_are_kept_if_nothing_is_stronger():

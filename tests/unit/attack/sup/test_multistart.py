@@ -8,8 +8,8 @@ import torch
 
 from supcore.attack.options import Goal, SupOptions, multistart_rounds
 from supcore.attack.sup import multistart
-from supcore.attack.sup.error_ascent import share_beyond_3_px
 from supcore.attack.sup.optimization import optimize_sup
+from supcore.attack.sup.short_rounds import share_beyond_3_px
 from supcore.attack.sup.starts import shift_vertical_frequencies, within_band
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator

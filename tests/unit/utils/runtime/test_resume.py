@@ -146,9 +146,10 @@ OTHER_OPTIONS = {
     "target": Goal(shift=2.0),
     "crop_size": (32, 48),
     "continued_steps": 64,
+    "breadth": 2,
 }
 # The last SUP is kept here, and is the same whatever was stored on the way.
-DECIDES_NOTHING = {"checkpoint_every", "continued_steps"}  # a higher limit extends an attack
+DECIDES_NOTHING = {"checkpoint_every", "continued_steps", "breadth"}  # the last two concern the long rounds
 CHANGED_OPTIONS = []
 for name, value in OTHER_OPTIONS.items():
     if name not in DECIDES_NOTHING:

@@ -1,13 +1,14 @@
-"""The precision and the memory format of a pass on a GPU.
+"""The precision and the memory format of a pass.
 
 A search only has to find a strong perturbation, whose error is then measured exactly. It may therefore use the matrix
-units of the GPU: in bfloat16 for PSMNet, DeepPruner and AANet, and in TensorFloat-32 for all others.
-``SUPCORE_GPU_PASSES=plain`` makes every pass exact, and disables CUDA graphs and compilation.
+units of a GPU: in bfloat16 for PSMNet, DeepPruner and AANet, and in TensorFloat-32 for all others. Exact predictions
+use TensorFloat-32 only for :data:`PREDICT_IN_TF32`. ``SUPCORE_GPU_PASSES=plain`` keeps every pass in the network's own
+precision, and disables CUDA graphs and compilation.
 """
 
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -19,10 +20,13 @@ from supcore.networks.base import StereoNetwork, StereoOutput, precision_of
 from supcore.networks.guard.network import GuardedNetwork, unguarded
 from supcore.ops.allocation import CHANNELS_LAST
 from supcore.utils.process.torch_settings import restoring_torch_settings
-from supcore.utils.runtime.device import fast_precision, use_full_float32
+from supcore.utils.runtime.device import fast_precision, has_full_float32_on_cpu, use_full_float32, without_autocast
 from supcore.utils.runtime.provenance import USED_BACKENDS
 
 VARIABLE = "SUPCORE_GPU_PASSES"
+# The architectures whose mean D1 over 25 frames changes by less than 0.01 points in TensorFloat-32, both clean and
+# attacked. See tests/benchmarks/tensor_float.py, and its results in reference_results/gpu/.
+PREDICT_IN_TF32: frozenset[str] = frozenset({"psmnet"})
 
 
 def is_tuned(device: torch.device) -> bool:
@@ -36,27 +40,38 @@ def is_tuned(device: torch.device) -> bool:
 
 
 def pass_precision(network: StereoNetwork, exact: bool) -> str:
-    """Return the precision of a pass's convolutions: ``float32``, ``tf32`` or ``bfloat16``."""
-    precision = precision_of(network)
-    may_be_lower = not exact and precision == "float32" and network._mean.dtype == torch.float32
-    if not may_be_lower or not is_tuned(network.device) or fast_precision(network.device) == "float32":
-        return precision
+    """Return the precision of the convolutions in a pass for a loss: ``float32``, ``tf32`` or ``bfloat16``."""
+    if exact or not _may_be_lower(network):
+        return precision_of(network)
     # A subclass has not been measured, so it does not inherit the attribute.
     return "bfloat16" if vars(type(network)).get("_searches_in_bfloat16") else "tf32"
 
 
+def reported_precision(network: StereoNetwork) -> str:
+    """Return the precision of the convolutions in the predictions from which errors are reported."""
+    is_guarded = isinstance(network, GuardedNetwork)  # it has the architecture of its main network
+    if network.architecture in PREDICT_IN_TF32 and not is_guarded and _may_be_lower(network):
+        return "tf32"
+    return precision_of(network)
+
+
+def _may_be_lower(network: StereoNetwork) -> bool:
+    """Return whether a network is in float32, on a GPU whose matrix units it may use."""
+    if not is_tuned(network.device) or fast_precision(network.device) == "float32":
+        return False
+    return precision_of(network) == "float32" and network._mean.dtype == torch.float32
+
+
 @contextmanager
-def arithmetic(network: StereoNetwork, exact: bool) -> Iterator[None]:
-    """Allow TensorFloat-32 only to the convolutions of a search, whatever PyTorch's global settings are."""
-    if network.device.type != "cuda":
-        yield
-        return
-    precision = pass_precision(network, exact)
-    if precision != precision_of(network):
-        USED_BACKENDS["search_precision"] = precision
-    with restoring_torch_settings():
-        use_full_float32()  # matrix products interpolate disparities, for which 10 bits are too few
-        if precision != "float32":
+def using_precision(device: torch.device, precision: str) -> Iterator[None]:
+    """Suspend the caller's autocast and global settings. Only a lower ``precision`` allows TensorFloat-32."""
+    with ExitStack() as stack:
+        stack.enter_context(without_autocast(device))
+        # Saving the settings takes as long as several layers of a small network, so a CPU does it only if necessary.
+        if device.type == "cuda" or not has_full_float32_on_cpu():
+            stack.enter_context(restoring_torch_settings())
+            use_full_float32()  # matrix products interpolate disparities, for which 10 bits are too few
+        if device.type == "cuda" and precision != "float32":
             torch.backends.cudnn.allow_tf32 = True
         yield
 
@@ -75,6 +90,18 @@ class Forward:
     maps: Literal["prediction", "finest", "all"]
     exact: bool
 
+    @property
+    def precision(self) -> str:
+        """The precision of the convolutions: ``float32``, ``tf32`` or ``bfloat16``."""
+        if self.exact and self.maps == "prediction":
+            return reported_precision(self.network)
+        return pass_precision(self.network, self.exact)
+
+    def record_precision(self) -> None:
+        """Note a precision other than the network's own for the metadata file of the running job."""
+        if self.precision != precision_of(self.network):
+            USED_BACKENDS["reported_precision" if self.exact else "search_precision"] = self.precision
+
     def __call__(self, left: Tensor, right: Tensor, **options: Any) -> StereoOutput:
         """Run the network as its user would, with all hooks."""
         with self._autocast():
@@ -89,7 +116,7 @@ class Forward:
         # The matrix units need the channels last. Arranging the weights in every pass leaves the network as it is, and
         # lets a CUDA graph see weights that have changed.
         weights = {}
-        if pass_precision(self.network, self.exact) != "float32" and not unguarded(self.network)._has_few_channels:
+        if self.precision != "float32" and not unguarded(self.network)._has_few_channels:
             weights = {name: weight for name, weight in call.named_parameters() if weight.dim() in CHANNELS_LAST}
         if compiles:
             call.forward = torch.compile(call.forward, dynamic=False)  # type: ignore[method-assign]
@@ -105,7 +132,7 @@ class Forward:
 
     def _autocast(self) -> Any:
         # The network applies its own precision. With float32, it leaves this context in effect.
-        if pass_precision(self.network, self.exact) != "bfloat16" or precision_of(self.network) == "bfloat16":
+        if self.precision != "bfloat16" or precision_of(self.network) == "bfloat16":
             return nullcontext()
         return torch.autocast("cuda", torch.bfloat16)
 
