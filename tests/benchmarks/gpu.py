@@ -1,18 +1,20 @@
 """Time attack steps and predictions on a GPU, beside plain PyTorch with its default settings.
 
 Run ``python -m tests.benchmarks.gpu --output times.csv``. ``--check`` is the short form of ``make gpu-check``: it
-compiles only PSMNet, and omits ``torch.compile`` alone. Keep the GPU otherwise idle.
+compiles only PSMNet's ``clip step``. Keep the GPU otherwise idle.
 
 Plain PyTorch runs the same layers with frozen weights, with the published formulas for the cost volume and the soft
 argmin, and with torchvision's deformable convolution. Its default settings allow TensorFloat-32 in convolutions. The
 weights are random, and the clean predictions of a step are known. A time is the median of several series of calls,
 each of which ends with a wait for the GPU.
 
+``compile_alone_ms`` is the same plain step in bfloat16, under ``torch.compile`` with CUDA graphs (``reduce-overhead``).
+
 | task | supcore computes |
 |---|---|
 | ``step`` | a step of ``spectral``, as the default attack takes them, in the precision of a search |
 | ``clip step`` | a step of the paper's optimizer with ``precision: auto``, as in ``config/paper.yaml`` |
-| ``prediction`` | a prediction in float32, as for a reported error |
+| ``prediction`` | a prediction in the precision of a reported error |
 | ``operator``, ``operator in bfloat16`` | the deformable convolution, forward and backward; plain is torchvision's |
 """
 
@@ -24,6 +26,7 @@ import os
 import statistics
 import sys
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
@@ -103,8 +106,10 @@ def prepared(name: str, options: argparse.Namespace) -> list[dict]:
         # Each compilation takes minutes, so the check compiles only the step that the paper's grid repeats.
         if compiles and task == ("clip step" if name == "psmnet" or name in OF_PAPER else "step"):
             row["compiled_ms"] = warmed(our_work(network, task, left, right, clean, is_long=True))
-            if not options.check:
-                row["compile_alone_ms"] = warmed(plain_work(network, task, left, right, clean, torch.compile), 2)
+            try:
+                row["compile_alone_ms"] = warmed(plain_work(network, task, left, right, clean, compiles=True))
+            except Exception:  # a failure of PyTorch's compiler must not cost the other times
+                traceback.print_exc()
         rows.append(row)
     return rows
 
@@ -141,13 +146,12 @@ def in_round(work: Work, passes: Passes) -> Work:
     return work
 
 
-def plain_work(network, task: str, left, right, clean, compiled=lambda function: function) -> Work:
-    """A task as one would write it for the network alone."""
+def plain_work(network, task: str, left, right, clean, *, compiles: bool = False) -> Work:
+    """A task as one would write it for the network alone, optionally compiled with CUDA graphs and in bfloat16."""
     height, width = left.shape[2:]
     tiles = torch.zeros(2, 3, TILE, TILE, device=left.device)
     velocity = torch.zeros_like(tiles)
 
-    @compiled
     def loss_of(left, right, target):
         if task == "clip step":
             return network.loss(network(left, right), target)
@@ -155,7 +159,14 @@ def plain_work(network, task: str, left, right, clean, compiled=lambda function:
             return nearness(network(left, right), target)
         return nearness(StereoOutput(network._run(left, right, True, finest_only=True)[0]), target)
 
+    if compiles:
+        loss_of = torch.compile(loss_of, mode="reduce-overhead", dynamic=False)
+        network = copy.deepcopy(network)
+        network.precision = "bfloat16"  # autocast, which the network suspends where disparities need float32
+
     def step():
+        if compiles:
+            torch.compiler.cudagraph_mark_step_begin()
         leaf = tiles.detach().requires_grad_()
         change = leaf.repeat(1, 1, -(-height // TILE), -(-width // TILE))[..., :height, :width]
         target = clean + torch.randn_like(clean) if task == "clip step" else clean

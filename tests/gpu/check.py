@@ -19,6 +19,7 @@ from pathlib import Path
 import psutil
 
 from supcore.utils.files import write_json
+from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE
 from tests.gpu.report import machine_facts, report
 
 REPOSITORY = Path(__file__).resolve().parents[2]
@@ -66,6 +67,7 @@ class Part:
         # Parts change their working directory, and must still import this checkout.
         python_path = os.pathsep.join(filter(None, [str(REPOSITORY), os.environ.get("PYTHONPATH")]))
         environment = os.environ | {"PYTHONPATH": python_path, "PYTHONUNBUFFERED": "1", "NO_COLOR": "1"}
+        environment.pop(AUTO_DEVICE, None)  # the parts test that the GPU is the default
         with self.log.open("wb") as log:
             self._process = subprocess.Popen(
                 self.command,
@@ -136,7 +138,7 @@ def planned_parts(device, slots, scratch, output):
     folder = scratch / "timing"
     command = [sys.executable, "-m", "tests.benchmarks.gpu", "--device", device, "--check"]
     command += ["--wait-for", folder / IDLE, "--output", output / "times.csv"]
-    parts.append(Part("timing", command, folder, output / "logs/timing.log", slowdown * 240, processes=0, is_last=True))
+    parts.append(Part("timing", command, folder, output / "logs/timing.log", slowdown * 480, processes=0, is_last=True))
     return parts
 
 

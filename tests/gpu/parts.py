@@ -21,11 +21,14 @@ import torch
 from safetensors.torch import load_file
 
 from supcore.cli.main import main as command_line
+from supcore.networks.passes.precision import is_tuned
 from supcore.ops import extension
 from supcore.ops.compilation import compiled_library
 from supcore.ops.toolchain import missing_tool
 from supcore.utils.files import read_json
 from supcore.utils.files.package_files import shipped_file
+from supcore.utils.runtime.device import fast_precision
+from supcore.utils.runtime.provenance import USED_BACKENDS
 from tests.gpu.check import REPOSITORY, SUMMARY
 
 # Errors are D1, in percentage points. The attacks of this file add at least twice as much on a CPU.
@@ -48,7 +51,9 @@ def require(condition, problem):
 
 def supcore(command, device):
     """Run a command in this process, where its allocations reveal whether it used the GPU."""
-    arguments = [*shlex.split(command), "--device", device]
+    arguments = shlex.split(command)
+    if device == "cpu":  # a command must find a GPU by itself
+        arguments += ["--device", "cpu"]
     print("$ supcore", *arguments, flush=True)
     allocated_before = allocated_on_gpu()
     try:
@@ -129,7 +134,9 @@ def tests(device, processes):
 
 
 def demo(device, processes):
-    options = ["--config", f"device={device}", "--cores", str(processes)]
+    options = ["--cores", str(processes)]
+    if device == "cpu":  # a run must find a GPU by itself
+        options += ["--config", "device=cpu"]
     subprocess.run([sys.executable, "-m", "supcore", "run", "results/tables/transfer.csv", *options], check=True)
 
     # Every job that ran a network must have done so on the device.
@@ -165,7 +172,12 @@ def clean_errors(table):
 
 
 def attack(device, processes):
-    return attacked(PSMNET, device)
+    """With its default options, the command must use a GPU's matrix units, if there are any."""
+    summary = attacked(PSMNET, device)
+    precision = USED_BACKENDS.get("search_precision", "float32")
+    if device == "cuda" and is_tuned(torch.device(device)):
+        require(precision == fast_precision(torch.device(device)), f"the attack searched in {precision}")
+    return f"{summary}; searched in {precision}"
 
 
 def guard(device, processes):

@@ -29,9 +29,15 @@ LABELS = {
 }
 TIMES = {
     "plain_ms": "plain PyTorch (ms)",
-    "compile_alone_ms": "torch.compile alone (ms)",
+    "compile_alone_ms": "torch.compile with CUDA graphs, bfloat16 (ms)",
     "supcore_ms": "supcore (ms)",
     "compiled_ms": "supcore, compiled (ms)",
+}
+RATIOS = {
+    "plain / supcore": ("plain_ms", "supcore_ms"),
+    "plain / compiled": ("plain_ms", "compiled_ms"),
+    "torch.compile / supcore": ("compile_alone_ms", "supcore_ms"),
+    "torch.compile / compiled": ("compile_alone_ms", "compiled_ms"),
 }
 
 
@@ -96,11 +102,11 @@ def _timing_table(file):
         times = {name: float(record[name]) for name in TIMES if record[name]}
         row = [record["network"], record["task"], record["pairs"], f"{record['height']} × {record['width']}"]
         row += [f"{times[name]:.2f}" if name in times else "" for name in TIMES]
-        for name in ("supcore_ms", "compiled_ms"):
-            has_ratio = times.get("plain_ms") and times.get(name)
-            row.append(f"{times['plain_ms'] / times[name]:.2f}" if has_ratio else "")
+        for theirs, ours in RATIOS.values():
+            has_ratio = times.get(theirs) and times.get(ours)
+            row.append(f"{times[theirs] / times[ours]:.2f}" if has_ratio else "")
         rows.append(row)
-    return _table(["network", "task", "pairs", "size", *TIMES.values(), "plain / supcore", "plain / compiled"], rows)
+    return _table(["network", "task", "pairs", "size", *TIMES.values(), *RATIOS], rows)
 
 
 def _last_lines(part):

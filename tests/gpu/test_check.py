@@ -6,7 +6,7 @@ import time
 from tests.gpu.check import IDLE, SUMMARY, Part, check
 
 TIMES = """network,task,pairs,height,width,plain_ms,compile_alone_ms,supcore_ms,compiled_ms
-psmnet,step,2,256,640,90,,30,
+psmnet,step,2,256,640,90,45,30,
 """
 
 
@@ -41,6 +41,6 @@ Path({str(output / "times.csv")!r}).write_text({TIMES!r})
     report = (output / "report.md").read_text(encoding="utf-8")
     assert report in capsys.readouterr().out
     assert "| plausible |" in report
-    assert "| 90.00 |  | 30.00 |  | 3.00 |  |" in report
+    assert "| 90.00 | 45.00 | 30.00 |  | 3.00 |  | 1.50 |  |" in report
     assert "no FOLDER1/net.py for USER on HOST, with -I~/include" in report
     assert str(tmp_path) not in report
