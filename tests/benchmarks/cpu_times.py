@@ -14,8 +14,7 @@ from supcore.networks import build_network
 from supcore.networks.acceleration import accelerate
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import write_text
-from supcore.workflow.planning.cost import STEP_SIZE
-from supcore.workflow.planning.duration import TIMES
+from supcore.workflow.planning.duration import STEP_SIZE, TIMES
 from tests.configurations import REPOSITORY, merged, planned
 
 RANGE = {"max_disparity": 96}  # as in config/released.yaml

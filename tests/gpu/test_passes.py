@@ -56,9 +56,10 @@ def results(passes, left, right):
 
 
 def relative_differences(found, expected):
-    return [
-        float((each - wanted).abs().mean() / wanted.abs().mean()) for each, wanted in zip(found, expected, strict=True)
-    ]
+    differences = []
+    for value, wanted in zip(found, expected, strict=True):
+        differences.append(float((value - wanted).abs().mean() / wanted.abs().mean().clamp(min=1e-30)))
+    return differences
 
 
 @pytest.mark.parametrize("name", [*CAPTURED, "guarded"])

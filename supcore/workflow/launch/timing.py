@@ -10,7 +10,7 @@ from typing import Any
 from supcore.networks.spec.resolution import planned_spec
 from supcore.networks.spec.weights import Weights, WeightsKind, configured_weights
 from supcore.utils.validation.plausibility import noting_doubts
-from supcore.workflow.planning.cost import STEP_SIZE
+from supcore.workflow.planning.duration import STEP_SIZE
 
 _PATIENCE_SECONDS = 180
 

@@ -27,11 +27,15 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import ancestry
 from supcore.workflow.planning.sup_sources import Source
 
-# The number of pairs and the image size (H, W) with which one SUP optimization step was timed for each network.
-STEP_PAIRS = 2
-STEP_SIZE = (256, 640)
-# The timed step has two forward passes (clean prediction and loss) and a backward pass, assumed to take equally long.
-PASSES = 3
+# The timed step has a forward and a backward pass, and knows its clean predictions. Computing these, or the gradients
+# of the weights, is assumed to add this fraction of its time.
+THIRD_PASS = 0.5
+# For each kind of work: the task and the column of the timing file, and the basis of the estimate.
+TIMED = {
+    "step": ("clip step", "supcore_ms", "the timed step"),
+    "prediction": ("prediction", "supcore_ms", "the timed prediction"),
+    "training": ("clip step", "plain_ms", "the timed step of plain PyTorch"),
+}
 # The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
 CHOOSING_PREDICTIONS = QUICK_PREDICTIONS + 5
 # A stored disparity is a float32.
@@ -104,13 +108,13 @@ class CostEstimate:
 
     Args:
         plan: the plan of the configuration.
-        times: a CSV file with the milliseconds per SUP optimization step for each network; see ``STEP_PAIRS``.
+        times: a CSV file with the times of each network, as ``make gpu-check`` writes it.
     """
 
     def __init__(self, plan: Plan, times: str | Path) -> None:
         self.plan = plan
-        rows = read_rows(times, ("network", "milliseconds", "basis")).values()
-        self.times = {row["network"]: row for row in rows}
+        rows = read_rows(times, ("network", "task", "pairs", "height", "width", "plain_ms", "supcore_ms")).values()
+        self.times = {(row["network"], row["task"]): row for row in rows}
 
     def rows(self) -> list[Cost]:
         """Return the costs of all stages, in the order of a run."""
@@ -150,12 +154,12 @@ class CostEstimate:
         if recipe.get("alternating", {}).get("every_step"):
             crops *= 2
         elif "alternating" in recipe:
-            # The attacks use windows that are as wide as the crops, and as tall as the images.
+            # The attacks use windows that are as wide as the crops, and as tall as the images. A prediction
+            # has one of the three passes of a training step.
             height, _ = recipe.get("image_size") or self.plan.config["image_size"]
             attacks = recipe["alternating"].get("attacks", attack_count(steps))
-            crops += attacks * (ATTACK_STEPS + PREDICTIONS_PER_ATTACK / PASSES) * height / size[0]
-        crops_of_a_step = crops / steps
-        return self._cost(stage, network, 1, steps, crops_of_a_step / STEP_PAIRS, size)
+            crops += attacks * (ATTACK_STEPS + PREDICTIONS_PER_ATTACK / 3) * height / size[0]
+        return self._cost(stage, network, 1, steps, "training", (1 + THIRD_PASS) * crops / steps, size)
 
     def _stored_predictions(self) -> Iterator[Cost]:
         """Yield the costs of predicting the clean training pairs, which is done once for all SUPs of a network."""
@@ -175,12 +179,13 @@ class CostEstimate:
             all_steps = sum(each.steps for each in work)
             validated_pairs = sum(each.validations for each in work) * self.pairs(**source.validation)
 
-            # A step without a clean prediction saves one of its passes.
-            saved_passes = 1 - sum(each.clean_predictions for each in work) / all_steps
-            share = (PASSES - saved_passes) / PASSES * batch / STEP_PAIRS
+            with_clean = sum(each.clean_predictions for each in work) / all_steps
+            pairs = (1 + THIRD_PASS * with_clean) * batch
             # A job optimizes a SUP on all networks of the source, and validates it.
             for network in source.networks:
-                cost = self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
+                cost = self._cost(
+                    "optimizing SUPs", network, jobs, all_steps, "step", pairs, self._cropped_size(source)
+                )
                 if any(source.converges(float(sup.epsilon)) for sup in source.grid):
                     cost = replace(cost, basis=f"{cost.basis}; {describe_continuation(source.continued_steps)}")
                 yield cost
@@ -240,7 +245,7 @@ class CostEstimate:
         for network, steps in gradients.items():
             if steps:
                 stage = f"attacking single pairs ({study.name})"
-                yield self._cost(stage, network, jobs[network], steps, 1 / STEP_PAIRS)
+                yield self._cost(stage, network, jobs[network], steps, "step", 1)
                 jobs[network] = 0  # the same jobs also evaluate, so they are counted once
         for network, count in predictions.items():
             yield self._predictions(f"evaluating ({study.name})", network, jobs[network], count)
@@ -285,28 +290,38 @@ class CostEstimate:
 
     def _predictions(self, stage: str, network: str, jobs: int, pairs: int, size: Sequence[int] | None = None) -> Cost:
         """Return the cost of one forward pass per pair; see :meth:`_cost`."""
-        return self._cost(stage, network, jobs, pairs, 1 / (PASSES * STEP_PAIRS), size)
+        return self._cost(stage, network, jobs, pairs, "prediction", 1, size)
 
     def _cost(
-        self, stage: str, network: str, jobs: int, steps: int, share: float, size: Sequence[int] | None = None
+        self,
+        stage: str,
+        network: str,
+        jobs: int,
+        steps: int,
+        work: str,
+        pairs: float,
+        size: Sequence[int] | None = None,
     ) -> Cost:
-        """Estimate the cost of ``steps`` steps by scaling the network's measured step time.
+        """Estimate the cost of ``steps`` steps by scaling one of the network's measured times.
 
         Args:
             stage: as in :class:`Cost`.
             network: as in :class:`Cost`.
             jobs: as in :class:`Cost`.
             steps: the number of steps of all jobs.
-            share: the duration of one step relative to the timed step, for images of equal size.
+            work: the kind of the steps, a key of ``TIMED``.
+            pairs: the number of pairs per step, weighted by any additional passes.
             size: height and width of the images; by default ``image_size`` of the configuration.
         """
-        timed = self.times.get(self.plan.architecture(network))
+        task, column, basis = TIMED[work]
+        timed = self.times.get((self.plan.architecture(network), task))
         if timed is None:
             return Cost(stage, network, jobs, steps, None, None, "not timed")
-        area = math.prod(size or self.plan.config["image_size"]) / math.prod(STEP_SIZE)
-        milliseconds = float(timed["milliseconds"]) * share * area
+        pixels = pairs * math.prod(size or self.plan.config["image_size"])
+        timed_pixels = int(timed["pairs"]) * int(timed["height"]) * int(timed["width"])
+        milliseconds = float(timed[column]) * pixels / timed_pixels
         hours = steps * milliseconds / 3.6e6
-        return Cost(stage, network, jobs, steps, round(milliseconds, 1), round(hours, 2), timed["basis"])
+        return Cost(stage, network, jobs, steps, round(milliseconds, 1), round(hours, 2), basis)
 
 
 def write_costs(path: str | Path, costs: Iterable[Cost]) -> None:

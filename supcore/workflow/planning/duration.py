@@ -15,7 +15,6 @@ from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.tables import read_rows
 from supcore.workflow.planning.cost import (
     CHOOSING_PREDICTIONS,
-    STEP_SIZE,
     CostEstimate,
     describe_continuation,
     sup_work,
@@ -23,6 +22,7 @@ from supcore.workflow.planning.cost import (
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.sup_sources import Source
 
+STEP_SIZE = (256, 640)  # (H, W) of the timed pair
 # Single-core seconds per prediction and per SUP step on one pair of STEP_SIZE, from tests/benchmarks/cpu_times.py.
 TIMES = "resources/cpu_times.csv"
 # The time that every job needs to import its libraries and read its files.

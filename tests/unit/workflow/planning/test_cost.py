@@ -11,7 +11,9 @@ from supcore.workflow.planning.cost import CostEstimate, write_costs
 from tests.configurations import REPOSITORY, planned
 
 TIMES = REPOSITORY / "resources/step_times.csv"
-PSMNET = 214  # ms of a step on two pairs of 256×640, as the table has them
+# PSMNet's milliseconds for two pairs of 256×640.
+_, _STEP, _PREDICTION = (row for row in csv.DictReader(TIMES.read_text().splitlines()) if row["network"] == "psmnet")
+STEP, PLAIN_STEP, PREDICTION = map(float, (_STEP["supcore_ms"], _STEP["plain_ms"], _PREDICTION["supcore_ms"]))
 CONFIG = yaml.safe_load("""
 mode: corrected
 image_size: [256, 640]
@@ -52,15 +54,19 @@ def estimated(**changes):
     return {cost.stage: cost for cost in CostEstimate(checked_plan(config), TIMES).rows()}
 
 
+def test_the_times_are_those_of_the_stored_gpu_check():
+    assert TIMES.read_text() == (REPOSITORY / "reference_results/gpu/times.csv").read_text()
+
+
 def test_sups_cost_one_pass_over_the_complete_data_set_each():
     """However large the batch is; stored clean predictions cost a pass forward and save a third of every step."""
     small, large, stored = estimated(), estimated(batch=4), estimated(store_clean=True)
     cost, larger, faster = (costs["optimizing SUPs"] for costs in (small, large, stored))
     assert (cost.jobs, cost.steps) == (2, 2 * 23945)
-    assert cost.hours == pytest.approx(2 * 23945 * PSMNET / 3.6e6, abs=0.01)
-    assert larger.milliseconds == 2 * cost.milliseconds
+    assert cost.hours == pytest.approx(2 * 23945 * 1.5 * STEP / 3.6e6, abs=0.01)
+    assert larger.milliseconds == pytest.approx(2 * 1.5 * STEP, abs=0.05)
     assert larger.hours == pytest.approx(cost.hours, rel=0.001)
-    assert faster.milliseconds / cost.milliseconds == pytest.approx(2 / 3, abs=0.001)
+    assert faster.milliseconds == pytest.approx(STEP, abs=0.05)
     assert "predicting training pairs" not in small
     assert (stored["predicting training pairs"].jobs, stored["predicting training pairs"].steps) == (1, 47890)
     assert stored["predicting training pairs"].gigabytes == 31.4  # 4 bytes for each of 256×640 pixels
@@ -72,7 +78,7 @@ def test_validation_and_evaluation_cost_their_looks_at_every_pair():
     assert estimated(steps=1000, further_steps=500)["validating SUPs"].steps == 40 * (1 + 2) + 40 * (1 + 1)
     cost = estimated()["evaluating on kitti"]
     assert (cost.jobs, cost.steps) == (2, 40 * (1 + 2 + 2))
-    assert cost.milliseconds == pytest.approx(PSMNET / 6, abs=0.05)
+    assert cost.milliseconds == pytest.approx(PREDICTION / 2, abs=0.05)
 
 
 def test_a_job_that_works_on_two_networks_counts_once():
@@ -96,13 +102,13 @@ def test_studies_cost_their_conditions_and_attacks_on_single_pairs():
     assert costs["evaluating (corruptions)"].steps == 40 * (3 * 3 - 1), "clean predictions are read"
     attack, evaluation = costs["attacking single pairs (per_image)"], costs["evaluating (per_image)"]
     assert (attack.jobs, attack.steps, evaluation.steps) == (1, 40 * 2 * 121, 40 * 2 * 2)
-    assert attack.milliseconds == PSMNET / 2
+    assert attack.milliseconds == pytest.approx(STEP / 2, abs=0.05)
 
 
 def test_a_training_costs_its_pairs_by_the_size_of_their_crops():
     cost = estimated()["training networks"]
     assert cost.steps == 300 * 14  # the last batch of an epoch is a small one
-    assert cost.hours == pytest.approx(300 * 160 * PSMNET / 2 / 2 / 3.6e6, abs=0.01)
+    assert cost.hours == pytest.approx(300 * 160 * 1.5 * PLAIN_STEP / 2 / 2 / 3.6e6, abs=0.01)
 
 
 def test_weights_that_nothing_uses_cost_no_training():
@@ -115,7 +121,7 @@ def test_weights_that_nothing_uses_cost_no_training():
 
 
 def test_the_sum_names_networks_that_were_not_timed(tmp_path):
-    (tmp_path / "times.csv").write_text("network,milliseconds,device,basis\naanet,1,GPU,measured\n")
+    (tmp_path / "times.csv").write_text(TIMES.read_text().replace("psmnet,", "other,"))
     estimate = CostEstimate(checked_plan(CONFIG), tmp_path / "times.csv")
     assert estimate.pairs("raw", "named") == 3
     costs = estimate.rows()
