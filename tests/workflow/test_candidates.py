@@ -18,11 +18,13 @@ def test_the_sups_and_stripes_of_other_sources_are_validated_and_their_pairs_cou
         "stripes": {"network": "own", "stripes": 20, "training": {"dataset": "mine", "split": "further"}},
         "rows": {"pattern": {"period": 4}},
     }
-    project.more = {"datasets": config["datasets"], "sups": config["sups"] | {"sources": sources}}
+    project.more = {"datasets": config["datasets"], "sups": config["sups"] | {"sources": sources}, "breadth": 2}
     project.make(SUP)
     history = pd.read_csv((tmp_path / SUP).with_name("history.csv"))
     assert list(history["step"][:3]) == [0, 0, 8]
-    assert len(read_tensors(tmp_path / SUP)[1]["seen_pairs"]) == 3
+    _, header = read_tensors(tmp_path / SUP)
+    assert (len(header["seen_pairs"]), header["breadth"], header["device"]) == (3, 2, "cpu")
+    project.more["breadth"], sources["own"]["breadth"] = 1, 2  # the source's key takes precedence
     assert not project.plan(SUP).rules
 
     sources["rows"]["pattern"]["period"] = 8

@@ -176,7 +176,8 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
     assert "ETH3D" in hitnet.split()
     assert sum(line.startswith("AnyNet ") for line in lines) == 1
     row = json.loads((tmp_path / "mine.json").read_text())
-    assert shlex.split(row["command"]) == ["supcore", "benchmark", "--open-data", *mine, "--seed", "2"]
+    settings = ["--seed", "2", "--device", "cpu", "--breadth", "1"]
+    assert shlex.split(row["command"]) == ["supcore", "benchmark", "--open-data", *mine, *settings]
     assert (row["dataset"], row["trained_on"], row["recipe"]) == ("eth3d", "unknown", "my training")
     for proof, count in zip(row["proofs"], (7, 8), strict=True):
         confirmed = supcore(*shlex.split(proof["command"])[1:])

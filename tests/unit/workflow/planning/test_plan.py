@@ -8,7 +8,7 @@ from supcore.data.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.workflow.config.checks import missing_files
 from supcore.workflow.config.configuration import checked_plan
-from tests.configurations import ABSENT, CONFIG, REPOSITORY, changed
+from tests.configurations import ABSENT, CONFIG, REPOSITORY, changed, planned
 
 
 def with_sources(**sources):
@@ -259,3 +259,12 @@ def test_a_method_without_weights_need_not_be_named_among_weights():
     plan = checked_plan(config)
     assert plan.source("wide").weights == ("none",)
     assert plan.evaluation_weights("street", "wide") == "none"
+
+
+@pytest.mark.parametrize(("device", "default", "other"), [("cpu", 1, 2), ("cuda", 2, 1)])
+def test_only_a_breadth_other_than_the_devices_default_enters_a_fingerprint(device, default, other):
+    def plan(breadth):
+        return planned(copy.deepcopy(CONFIG) | {"device": device, "breadth": breadth})
+
+    assert plan(None).breadth_setting() == plan(default).breadth_setting() == plan(other).breadth_setting(default) == {}
+    assert plan(other).breadth_setting() == {"breadth": other}
