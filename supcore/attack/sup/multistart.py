@@ -57,7 +57,8 @@ class Outcome:
 
     def header(self) -> dict[str, Any]:
         """Return the entries that describe the result in the file of its SUP."""
-        header = {"start": self.start, "candidates": {self.start: round(self.score, 3)}, "chosen_by": self.chosen_by}
+        scores = {self.start: round(self.score, 3)}
+        header: dict[str, Any] = {"start": self.start, "candidates": scores, "chosen_by": self.chosen_by}
         if self.convergence is not None:
             header["convergence"] = self.convergence
             header["breadth"] = self.breadth

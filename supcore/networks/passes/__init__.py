@@ -338,9 +338,9 @@ class Passes:
         outputs = []
         forward.record_precision()
         with self._frozen(), using_precision(self.network.device, forward.precision):
-            for views in parts:
-                outputs.append(self._replays.run(forward, *views, options, when_plain))
-                self._count(views[0], torch.is_grad_enabled())
+            for of_left, of_right in parts:
+                outputs.append(self._replays.run(forward, of_left, of_right, options, when_plain))
+                self._count(of_left, torch.is_grad_enabled())
         return _concatenated(outputs)
 
     def _random_options(self, left: Tensor, generator: torch.Generator | None) -> dict[str, Any]:
