@@ -2,14 +2,16 @@
 
 Run ``python -m tests.benchmarks.tensor_float FOLDER --device cuda > tensor_float.csv``. The folder contains the folders
 ``left``, ``right`` and ``disparity`` with 25 frames, which are resized to 256×640. Each row is the mean D1 in percent
-in both precisions, clean or under a stored SUP of these weights, and the largest change of a frame.
+in float32, clean or under a stored SUP of these weights, and its change with TensorFloat-32 in only the 3-D
+convolutions (``mixed``) and in ``all`` of them.
+A network may predict in the mixed precision if both of its changes in it are below 0.01 points.
 
-A CPU emulates TensorFloat-32 by rounding the inputs and the weights of every convolution to a 10-bit mantissa.
+A CPU emulates TensorFloat-32 by rounding the inputs and the weights of these convolutions to a 10-bit mantissa.
 """
 
 import argparse
 import os
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import torch
@@ -18,6 +20,7 @@ from torch.overrides import TorchFunctionMode
 
 from supcore import StereoPerturbation, accelerate, load_pretrained
 from supcore.metrics import d1_error
+from supcore.networks.passes.precision import VolumesInTf32
 from supcore.utils.process.torch_settings import restoring_torch_settings
 from supcore.utils.runtime.device import use_full_float32
 from tests.benchmarks.gpu_precision import pairs_in
@@ -32,7 +35,9 @@ SUBJECTS = {
     "psmnet_deform25": ("demo", "resources/benchmark_sups/psmnet_deform25_tile48_norm002.safetensors"),
     "psmnet_deform25_patchmatch": ("distilled", STORED.format("design_distilled/distilled")),
 }
-CONVOLUTIONS = (torch.conv2d, torch.conv3d, torch.conv_transpose2d, torch.conv_transpose3d)
+OF_VOLUMES = (torch.conv3d, torch.conv_transpose3d)
+OF_IMAGES = (torch.conv2d, torch.conv_transpose2d)
+PRECISIONS = ("float32", "mixed", "all")
 
 
 def main() -> None:
@@ -47,40 +52,49 @@ def main() -> None:
     use_full_float32()
 
     pairs = pairs_in(options.folder)
-    print("network,weights,device,frames,epsilon,d1_float32,d1_tf32,change,largest_change_of_a_frame")
+    print("network,weights,device,frames,epsilon,d1,change_mixed,change_all")
     for name in options.networks:
         weights, file = SUBJECTS[name]
         network = load_pretrained(name, weights, cache=options.cache).to(options.device)
         network = accelerate(network.requires_grad_(False))
         sup = StereoPerturbation.load(REPOSITORY / file).to(options.device)
         for epsilon in (0, sup.epsilon):
-            errors = torch.zeros(len(pairs), 2, dtype=torch.float64)
+            errors = torch.zeros(len(pairs), len(PRECISIONS), dtype=torch.float64)
             for index in range(len(pairs)):
                 views = pairs[index].views(network.device)
                 if epsilon:
                     views = sup(*views)
-                for column, precision in enumerate((nullcontext(), tensor_float(network.device))):
-                    with precision:
+                for column, precision in enumerate(PRECISIONS):
+                    with computing_in(precision, network.device):
                         disparity = network.predict(*views)
                     errors[index, column] = d1_error(disparity.cpu(), pairs[index].disparity[None]).item()
-            changes = errors[:, 1] - errors[:, 0]
-            cells = [f"{value:.4f}" for value in (*errors.mean(dim=0), changes.mean(), changes.abs().max())]
+            exact, *others = errors.mean(dim=0).tolist()
+            cells = [f"{value:.4f}" for value in (exact, *(other - exact for other in others))]
             print(name, weights, network.device.type, len(pairs), f"{epsilon:g}", *cells, sep=",", flush=True)
 
 
 @contextmanager
-def tensor_float(device: torch.device):
-    """Compute the convolutions of the block in TensorFloat-32."""
-    with restoring_torch_settings(), Emulation() if device.type == "cpu" else nullcontext():
-        torch.backends.cudnn.allow_tf32 = True
+def computing_in(precision: str, device: torch.device):
+    """Compute the block in one of ``PRECISIONS``."""
+    with restoring_torch_settings(), ExitStack() as stack:
+        if precision != "float32" and device.type == "cpu":
+            stack.enter_context(Emulation(OF_VOLUMES if precision == "mixed" else OF_VOLUMES + OF_IMAGES))
+        elif precision == "mixed":
+            stack.enter_context(VolumesInTf32())
+        elif precision == "all":
+            torch.backends.cudnn.allow_tf32 = True
         yield
 
 
 class Emulation(TorchFunctionMode):
-    """Rounds the input and the weight of every convolution. The sums keep their precision, as on a GPU."""
+    """Rounds the input and the weight of some kinds of convolutions. The sums keep their precision, as on a GPU."""
+
+    def __init__(self, convolutions):
+        super().__init__()
+        self.convolutions = convolutions
 
     def __torch_function__(self, func, types, args=(), kwargs=None):
-        if func in CONVOLUTIONS:
+        if func in self.convolutions:
             args = (rounded(args[0]), rounded(args[1]), *args[2:])
         return func(*args, **(kwargs or {}))
 

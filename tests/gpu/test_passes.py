@@ -182,7 +182,7 @@ def test_reported_predictions_ignore_the_global_precision(network, gpu, monkeypa
         return (disparity - expected).abs().mean()
 
     if torch.cuda.is_bf16_supported(including_emulation=False):
-        assert reported_precision(network) == "tf32"
+        assert reported_precision(network) == "mixed-tf32"
         assert 1e-3 < error(exact=False) < 3
         assert error() < error(exact=False)  # TensorFloat-32 has three bits more than bfloat16
     monkeypatch.setenv(VARIABLE, "plain")

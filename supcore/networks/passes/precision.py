@@ -2,18 +2,19 @@
 
 A search only has to find a strong perturbation, whose error is then measured exactly. It may therefore use the matrix
 units of a GPU: in bfloat16 for PSMNet, DeepPruner and AANet, and in TensorFloat-32 for all others. Exact predictions
-use TensorFloat-32 only for :data:`PREDICT_IN_TF32`. ``SUPCORE_GPU_PASSES=plain`` keeps every pass in the network's own
-precision, and disables CUDA graphs and compilation.
+use TensorFloat-32 only in the 3-D convolutions of :data:`PREDICT_IN_MIXED_TF32`. ``SUPCORE_GPU_PASSES=plain`` keeps
+every pass in the network's own precision, and disables CUDA graphs and compilation.
 """
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import Any, Literal
 
 import torch
 from torch import Tensor, nn
+from torch.overrides import TorchFunctionMode
 
 from supcore.errors import SupError
 from supcore.networks.base import StereoNetwork, StereoOutput, precision_of
@@ -24,9 +25,11 @@ from supcore.utils.runtime.device import fast_precision, has_full_float32_on_cpu
 from supcore.utils.runtime.provenance import USED_BACKENDS
 
 VARIABLE = "SUPCORE_GPU_PASSES"
-# The architectures whose mean D1 over 25 frames changes by less than 0.01 points in TensorFloat-32, both clean and
+# The precision with TensorFloat-32 only in 3-D convolutions. An attack amplifies the rounding of a feature extractor.
+MIXED_TF32 = "mixed-tf32"
+# The architectures whose mean D1 over 25 frames changes by less than 0.01 points in that precision, both clean and
 # attacked. See tests/benchmarks/tensor_float.py, and its results in reference_results/gpu/.
-PREDICT_IN_TF32: frozenset[str] = frozenset({"psmnet"})
+PREDICT_IN_MIXED_TF32 = frozenset({"psmnet", "deeppruner"})
 
 
 def is_tuned(device: torch.device) -> bool:
@@ -50,8 +53,8 @@ def pass_precision(network: StereoNetwork, exact: bool) -> str:
 def reported_precision(network: StereoNetwork) -> str:
     """Return the precision of the convolutions in the predictions from which errors are reported."""
     is_guarded = isinstance(network, GuardedNetwork)  # it has the architecture of its main network
-    if network.architecture in PREDICT_IN_TF32 and not is_guarded and _may_be_lower(network):
-        return "tf32"
+    if network.architecture in PREDICT_IN_MIXED_TF32 and not is_guarded and _may_be_lower(network):
+        return MIXED_TF32
     return precision_of(network)
 
 
@@ -64,16 +67,32 @@ def _may_be_lower(network: StereoNetwork) -> bool:
 
 @contextmanager
 def using_precision(device: torch.device, precision: str) -> Iterator[None]:
-    """Suspend the caller's autocast and global settings. Only a lower ``precision`` allows TensorFloat-32."""
+    """Suspend the caller's autocast and global settings. Only ``tf32`` and ``bfloat16`` allow TensorFloat-32."""
     with ExitStack() as stack:
         stack.enter_context(without_autocast(device))
         # Saving the settings takes as long as several layers of a small network, so a CPU does it only if necessary.
         if device.type == "cuda" or not has_full_float32_on_cpu():
             stack.enter_context(restoring_torch_settings())
             use_full_float32()  # matrix products interpolate disparities, for which 10 bits are too few
-        if device.type == "cuda" and precision != "float32":
+        if device.type == "cuda" and precision in ("tf32", "bfloat16"):
             torch.backends.cudnn.allow_tf32 = True
         yield
+
+
+class VolumesInTf32(TorchFunctionMode):
+    """A context that allows TensorFloat-32 to 3-D convolutions. It leaves all other operations in full float32."""
+
+    def __torch_function__(
+        self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
+        """Run an operation. cuDNN reads the setting at the call, so a CUDA graph keeps its effect."""
+        if func is not torch.conv3d and func is not torch.conv_transpose3d:
+            return func(*args, **(kwargs or {}))
+        torch.backends.cudnn.allow_tf32 = True
+        try:
+            return func(*args, **(kwargs or {}))
+        finally:
+            use_full_float32()
 
 
 @dataclass(frozen=True)
@@ -92,7 +111,7 @@ class Forward:
 
     @property
     def precision(self) -> str:
-        """The precision of the convolutions: ``float32``, ``tf32`` or ``bfloat16``."""
+        """The precision of the convolutions: ``float32``, ``mixed-tf32``, ``tf32`` or ``bfloat16``."""
         if self.exact and self.maps == "prediction":
             return reported_precision(self.network)
         return pass_precision(self.network, self.exact)
@@ -104,7 +123,7 @@ class Forward:
 
     def __call__(self, left: Tensor, right: Tensor, **options: Any) -> StereoOutput:
         """Run the network as its user would, with all hooks."""
-        with self._autocast():
+        with self._lowered():
             if self.maps == "prediction":
                 return StereoOutput(self.network.predict(left, right, **options))
             output: StereoOutput = self.network(left, right, **options)
@@ -117,20 +136,24 @@ class Forward:
         # lets a CUDA graph see weights that have changed.
         weights = {}
         if self.precision != "float32" and not unguarded(self.network)._has_few_channels:
-            weights = {name: weight for name, weight in call.named_parameters() if weight.dim() in CHANNELS_LAST}
+            dimensions = (5,) if self.precision == MIXED_TF32 else tuple(CHANNELS_LAST)
+            weights = {name: weight for name, weight in call.named_parameters() if weight.dim() in dimensions}
         if compiles:
             call.forward = torch.compile(call.forward, dynamic=False)  # type: ignore[method-assign]
 
         def run(left: Tensor, right: Tensor, **options: Any) -> StereoOutput:
             arranged = {name: each.to(memory_format=CHANNELS_LAST[each.dim()]) for name, each in weights.items()}
-            with self._autocast():
+            with self._lowered():
                 if not arranged:
                     return call(left, right, **options)
                 return torch.func.functional_call(call, arranged, (left, right), options, tie_weights=False)
 
         return run
 
-    def _autocast(self) -> Any:
+    def _lowered(self) -> Any:
+        """Return the context that applies a precision which :func:`using_precision` and the network do not."""
+        if self.precision == MIXED_TF32:
+            return VolumesInTf32()
         # The network applies its own precision. With float32, it leaves this context in effect.
         if self.precision != "bfloat16" or precision_of(self.network) == "bfloat16":
             return nullcontext()

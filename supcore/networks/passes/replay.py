@@ -32,7 +32,7 @@ MOST_SHORTAGES = 3  # after the memory has run out this often, all passes stay p
 # Compiling takes one to three minutes and saves about a third of the time, so it repays passes of this total duration.
 SECONDS_WORTH_COMPILING = 360.0
 # The relative size of one rounding step. A replay may differ from a plain pass as much as rounding the inputs does.
-_ROUNDING = {"float32": 2**-20, "tf32": 2**-10, "bfloat16": 2**-8}
+_ROUNDING = {"float32": 2**-20, "mixed-tf32": 2**-10, "tf32": 2**-10, "bfloat16": 2**-8}
 _LEAST_TOLERANCE = 1e-5
 _PLAIN_TYPES = frozenset((int, float, bool, str, tuple, type(None)))
 

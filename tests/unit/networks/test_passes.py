@@ -9,6 +9,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 from torch._subclasses import FakeTensorMode
+from torch.utils._python_dispatch import TorchDispatchMode
 
 from supcore import StereoPerturbation, guard
 from supcore.evaluation import evaluate_pairs
@@ -24,6 +25,7 @@ from supcore.networks.passes import Passes
 from supcore.networks.passes.precision import VARIABLE, Forward, using_precision
 from supcore.networks.passes.replay import _results, _state_of, maps_of
 from supcore.utils.process.torch_settings import restoring_torch_settings
+from supcore.utils.runtime.device import use_full_float32
 from supcore.utils.runtime.provenance import USED_BACKENDS
 from tests.toy_network import Toy, gradients_of_mean
 from tests.unit.networks.small import untrained
@@ -92,7 +94,7 @@ def on_hopper(monkeypatch):
 @pytest.mark.parametrize(
     ("name", "precisions"),
     [
-        ("psmnet", ["tf32", "float32", "bfloat16"]),
+        ("psmnet", ["mixed-tf32", "float32", "bfloat16"]),
         ("psmnet_deform6", ["float32", "float32", "bfloat16"]),
         ("anynet", ["float32", "float32", "tf32"]),
         ("guarded psmnet", ["float32", "float32", "tf32"]),
@@ -106,7 +108,7 @@ def test_the_precisions_of_a_gpu(on_hopper, name, precisions, monkeypatch):
     assert [each.precision for each in passes] == precisions
     for forward in passes:
         with using_precision(network.device, forward.precision):
-            assert (torch.backends.cudnn.conv.fp32_precision == "tf32") == (forward.precision != "float32")
+            assert (torch.backends.cudnn.conv.fp32_precision == "tf32") == (forward.precision in ("tf32", "bfloat16"))
             assert torch.backends.cuda.matmul.fp32_precision != "tf32"
 
     with patch.dict(USED_BACKENDS, clear=True):
@@ -114,6 +116,25 @@ def test_the_precisions_of_a_gpu(on_hopper, name, precisions, monkeypatch):
         assert USED_BACKENDS.get("reported_precision", "float32") == precisions[0]
     monkeypatch.setenv(VARIABLE, "plain")
     assert {each.precision for each in passes} == {"float32"}
+
+
+def test_mixed_tf32_reaches_only_the_3d_convolutions(small_network, images):
+    class Mixed(Forward):
+        precision = "mixed-tf32"
+
+    class Settings(TorchDispatchMode):
+        def __torch_dispatch__(self, func, types, args=(), kwargs=None):
+            if func is torch.ops.aten.convolution.default:
+                seen.add((args[1].dim(), torch.backends.cudnn.conv.fp32_precision))
+            return func(*args, **(kwargs or {}))
+
+    seen = set()
+    expected = small_network.eval().predict(*images)
+    with restoring_torch_settings(), torch.no_grad(), Settings():
+        use_full_float32()
+        found = Mixed(small_network, "prediction", True).tuned()(*images).disparity
+    assert seen == {(4, "ieee"), (5, "tf32")}
+    torch.testing.assert_close(found, expected, atol=1e-3, rtol=0)
 
 
 def test_a_copy_belongs_to_the_copy_of_its_network(toy_network):
