@@ -151,6 +151,9 @@ def plain_work(network, task: str, left, right, clean, *, compiles: bool = False
     height, width = left.shape[2:]
     tiles = torch.zeros(2, 3, TILE, TILE, device=left.device)
     velocity = torch.zeros_like(tiles)
+    if compiles:
+        network = copy.deepcopy(network)
+        network.precision = "bfloat16"  # autocast, which the network suspends where disparities need float32
 
     def loss_of(left, right, target):
         if task == "clip step":
@@ -161,8 +164,6 @@ def plain_work(network, task: str, left, right, clean, *, compiles: bool = False
 
     if compiles:
         loss_of = torch.compile(loss_of, mode="reduce-overhead", dynamic=False)
-        network = copy.deepcopy(network)
-        network.precision = "bfloat16"  # autocast, which the network suspends where disparities need float32
 
     def step():
         if compiles:

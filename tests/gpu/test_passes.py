@@ -140,6 +140,8 @@ def test_a_graph_follows_a_change_of_the_network(network, gpu, change):
 @pytest.mark.parametrize("fault", ["waits", "remembers"])
 def test_a_pass_that_cannot_be_replayed_stays_plain(network, gpu, fault, caplog):
     class Faulty(Forward):
+        precision = "float32"
+
         def tuned(self, compiles=False):
             def run(left, right):
                 is_capturing = torch.cuda.is_current_stream_capturing()
