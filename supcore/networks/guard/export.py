@@ -27,7 +27,7 @@ from supcore.networks.spec.origin_and_options import origin_of
 from supcore.utils.files import atomic_path
 
 if TYPE_CHECKING:
-    from onnx import ModelProto
+    from onnx import GraphProto, ModelProto, TensorProto
 
     from supcore.networks.onnx.onnx_file import OnnxFile
 
@@ -64,15 +64,11 @@ def export_guarded(network: GuardedNetwork, pair: Sequence[Tensor], path: str | 
             content = _model(network, left, right).SerializeToString()
             found = _run(content, pairs)
         except Exception as error:  # neither the exporter's exceptions nor those of ONNX have a common base class
-            reason = sanitized(str(error.__cause__ or error).strip().partition("\n")[0], 200)
-            raise SupError(
-                f"{path}: not written, because {network_name(network)} cannot be exported ({reason}); export the main "
-                "network to ONNX by its own code, and guard that file"
-            ) from None
+            raise SupError(f"{path}: not written, because {_refusal(network, error)}") from None
 
     for of_file, of_pytorch in zip(found, expected, strict=True):
         for (name, tolerance), values, right_values in zip(TOLERANCES.items(), of_file, of_pytorch, strict=True):
-            wrong = float((~((values - right_values).abs() <= tolerance)).float().mean())
+            wrong = _wrong_fraction(values, right_values, tolerance)
             if wrong > MOST_WRONG:
                 raise SupError(
                     f"{path}: not written, because {100 * wrong:.1f} % of its output {name} differ from PyTorch's; use "
@@ -80,6 +76,29 @@ def export_guarded(network: GuardedNetwork, pair: Sequence[Tensor], path: str | 
                 )
     with atomic_path(path) as temporary:
         temporary.write_bytes(content)
+
+
+def _wrong_fraction(values: Tensor, expected: Tensor, tolerance: float) -> float:
+    """Return the fraction of values that differ by more than the tolerance. NaN, meaning unknown, equals only NaN."""
+    is_right = torch.isclose(values, expected, rtol=0, atol=tolerance, equal_nan=True)
+    return float((~is_right).float().mean())
+
+
+def _refusal(network: GuardedNetwork, error: BaseException) -> str:
+    """Describe in one line why an export has failed, and the remedy for this kind of network."""
+    problem = f"{network_name(network)} cannot be exported"
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, SupError):  # it states its own remedy
+            return f"{problem}: {cause}"
+        cause = cause.__cause__
+
+    reason = sanitized(str(error.__cause__ or error).strip().partition("\n")[0], 200)
+    if Architecture.of(network).is_onnx:
+        remedy = f"export that file again with opset {OPSET} and only standard operators, or run the guard in PyTorch"
+    else:
+        remedy = "export the main network to ONNX by its own code, and guard that file"
+    return f"{problem} ({reason}); {remedy}"
 
 
 def _check_arguments(network: GuardedNetwork, pair: Sequence[Tensor], path: str | Path) -> None:
@@ -185,8 +204,9 @@ def _insert(model: ModelProto, inner: ModelProto) -> None:
     inner = onnx.inliner.inline_local_functions(inner)
     if _opset_of(inner) != _opset_of(model):
         inner = onnx.version_converter.convert_version(inner, _opset_of(model))
-    graph = onnx.compose.add_prefix(inner, "main/").graph
-    weights = {tensor.name for tensor in graph.initializer}
+    graph = inner.graph
+    _add_prefix(graph, "main/")
+    weights = {tensor.name for tensor in _weights(graph)}
     inputs = [value.name for value in graph.input if value.name not in weights]
 
     nodes = []
@@ -203,10 +223,29 @@ def _insert(model: ModelProto, inner: ModelProto) -> None:
     del model.graph.node[:]
     model.graph.node.extend(nodes)
     model.graph.initializer.extend(graph.initializer)
+    model.graph.sparse_initializer.extend(graph.sparse_initializer)
 
     versions = {entry.domain: entry.version for entry in (*inner.opset_import, *model.opset_import)}
     del versions[_DOMAIN], model.opset_import[:]
     model.opset_import.extend(onnx.helper.make_opsetid(*entry) for entry in versions.items())
+
+
+def _weights(graph: GraphProto) -> list[TensorProto]:
+    """Return the tensors that carry the names of a graph's dense and sparse weights."""
+    return [*graph.initializer, *(sparse.values for sparse in graph.sparse_initializer)]
+
+
+def _add_prefix(graph: GraphProto, prefix: str) -> None:
+    """Rename everything in a graph and its subgraphs. ``onnx.compose`` misses the outer names that a subgraph uses."""
+    for named in (*graph.input, *graph.output, *graph.value_info, *_weights(graph), *graph.node):
+        if named.name:
+            named.name = prefix + named.name
+    for node in graph.node:
+        for names in (node.input, node.output):
+            names[:] = [name and prefix + name for name in names]  # an empty name marks an omitted value
+        for attribute in node.attribute:
+            for subgraph in [attribute.g] if attribute.HasField("g") else attribute.graphs:
+                _add_prefix(subgraph, prefix)
 
 
 def _remove_notes(message: Any) -> None:

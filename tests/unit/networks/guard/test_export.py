@@ -3,6 +3,7 @@
 import sys
 
 import onnx
+import onnx.parser
 import pytest
 import torch
 import torch.nn.functional as F
@@ -11,6 +12,7 @@ from supcore import export_guarded, from_module, guard, load_pretrained
 from supcore.errors import SupError
 from supcore.metrics import d1_error
 from supcore.networks import build_network, expected_disparity
+from supcore.networks.guard.export import _insert, _refusal, _wrong_fraction
 from tests.engines import engines, onnx_runtime, openvino
 from tests.toy_network import build_toy
 from tests.unit.networks.guard.test_guard import Module, Told, drifted, street, textured
@@ -111,3 +113,42 @@ def test_what_cannot_be_exported_is_refused_in_one_line(guarded_file, tmp_path, 
     assert not list(tmp_path.iterdir())
     assert "Traceback" not in capfd.readouterr().err
     assert program.predict(*pair).isfinite().all()
+
+
+def test_the_remedy_fits_the_kind_of_network(guarded_file):
+    error = RuntimeError("no such operator\nin this graph")
+    assert _refusal(guard(build_toy()), error).endswith("to ONNX by its own code, and guard that file")
+    assert "(no such operator); export that file again with opset" in _refusal(guarded_file, error)
+    error.__cause__ = SupError("a problem; its remedy")
+    assert _refusal(guarded_file, error).endswith("cannot be exported: a problem; its remedy")
+
+
+def test_an_unknown_value_equals_only_an_unknown_one():
+    values = torch.tensor([torch.nan, 0.0, 0.05, 0.2])
+    assert _wrong_fraction(values, torch.tensor([torch.nan, 0.0, 0.0, 0.2]), 0.1) == 0
+    assert _wrong_fraction(values, torch.tensor([0.0, torch.nan, 0.0, 0.0]), 0.1) == 0.75
+
+
+@pytest.mark.parametrize("opset", [16, 18])
+def test_subgraphs_keep_the_inputs_weights_and_results_of_their_outer_graphs(opset):
+    inner = onnx.parser.parse_model(f"""
+        <ir_version: 8, opset_import: ["": {opset}]>
+        inner (float[2] left) => (float[2] disparity) <float weight = {{3}}, int64 steps = {{2}}, bool yes = {{1}}> {{
+            doubled = Add(left, left)
+            looped = Loop(steps, "", left) <body = step (int64 i, bool go, float[2] old) => (bool on, float[2] new) {{
+                on = Identity(go)
+                new = If(yes) <
+                    then_branch = first () => (float[2] sum) {{ scaled = Mul(old, weight) sum = Add(scaled, doubled) }},
+                    else_branch = second () => (float[2] same) {{ same = Identity(left) }}
+                >
+            }}>
+            disparity = Scan(looped) <num_scan_inputs = 1, body = each (float value) => (float more) {{
+                more = Add(value, weight)
+            }}>
+        }}""")
+    model = onnx.parser.parse_model("""
+        <ir_version: 8, opset_import: ["": 18, "supcore": 1]>
+        outer (float[2] left) => (float[2] disparity) { doubled = Neg(left) disparity = supcore.Main(doubled) }""")
+    _insert(model, inner)
+    (found,) = onnx_runtime(model.SerializeToString())({"left": torch.tensor([1.0, 2.0]).numpy()})
+    assert found.tolist() == [-14, -31]
