@@ -2,7 +2,9 @@
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from multiprocessing.pool import ThreadPool
 from weakref import WeakSet
 
@@ -49,6 +51,20 @@ Read = Callable[[StereoSample], tuple[Image, Image, Map]]
 # The pairs that `check_pairs` has accepted. A function that receives them later does not check them again.
 _ACCEPTED: WeakSet[StereoSample] = WeakSet()
 
+# A function that receives both views, and returns the right one as the network will see it.
+Realign = Callable[[Image, Image], Image]
+_REALIGN: ContextVar[Realign | None] = ContextVar("realign", default=None)
+
+
+@contextmanager
+def checking_realigned(realign: Realign) -> Iterator[None]:
+    """Within the block, check pairs that are not rectified after ``realign``, for a network that realigns its views."""
+    token = _REALIGN.set(realign)
+    try:
+        yield
+    finally:
+        _REALIGN.reset(token)
+
 
 def check_pairs(samples: Sequence[StereoSample], read: Read) -> None:
     """Run plausibility checks on a sample of the pairs, and report the problems that most of the sample shows."""
@@ -62,13 +78,15 @@ def check_pairs(samples: Sequence[StereoSample], read: Read) -> None:
     if not chosen:
         return
 
+    pairs, has_realigned = _realigned(pairs)
     failed_checks, aligned = _doubts_about_views(chosen[0].left, pairs)
     with_truth = {sample: pair for sample, pair in zip(chosen, aligned, strict=True) if sample.disparity}
     if with_truth:
         first = next(iter(with_truth))
         failed_checks += _doubts_about_truth(first.disparity, list(with_truth.values()), _remedy(first), _FOR_DEPTH)
     report_failed_checks(*failed_checks)
-    _ACCEPTED.update(samples)
+    if not has_realigned:  # another network may receive the pairs as they are
+        _ACCEPTED.update(samples)
 
 
 def are_accepted(samples: Sequence[StereoSample]) -> bool:
@@ -78,7 +96,7 @@ def are_accepted(samples: Sequence[StereoSample]) -> bool:
 
 def check_pairs_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
     """Report the failed checks of pairs that a user has passed as arrays. Their ground truth is 0 if they have none."""
-    failed_checks, aligned = _doubts_about_views("pairs", pairs)
+    failed_checks, aligned = _doubts_about_views("pairs", _realigned(pairs)[0])
     with_truth = [(left, right, truth) for left, right, truth in aligned if truth.any()]
     if with_truth:
         remedy = "convert it to pixels at the size of the images, for example in the argument read"
@@ -153,6 +171,20 @@ def _number_of_most(numbers: Sequence[float | None]) -> float | None:
         if 2 * len(alike) > len(numbers):
             return float(np.median(alike))
     return None
+
+
+def _realigned(pairs: Sequence[tuple[Image, Image, Map]]) -> tuple[list[tuple[Image, Image, Map]], bool]:
+    """Apply the function of :func:`checking_realigned` to unrectified pairs. Also return whether there were any."""
+    realign = _REALIGN.get()
+    results = []
+    has_realigned = False
+    for left, right, truth in pairs:
+        if realign is None or matched_points(left, right).vertical_offset <= LARGEST_VERTICAL_OFFSET:
+            results.append((left, right, truth))
+        else:
+            results.append((left, realign(left, right), truth))
+            has_realigned = True
+    return results, has_realigned
 
 
 def _doubts_about_views(

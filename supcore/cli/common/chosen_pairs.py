@@ -74,9 +74,19 @@ class PairOptions:
             to_attack: whether a SUP will be optimized on the pairs; see
                 :func:`~supcore.evaluation.published.paper_datasets.paper_pairs`.
         """
+        if network_arguments["guard"]:
+            self._accept_drift()
         pairs = self._find(network_arguments, to_attack)
         self._tell_of_resizing(pairs)
         return pairs
+
+    def _accept_drift(self) -> None:
+        """Until the command ends, let the plausibility checks accept the offsets that the guard removes."""
+        from supcore.evaluation.published.paper_datasets import paper_config
+        from supcore.networks.guard.drifted_pairs import accepting_drift
+
+        image_size = tuple(paper_config()["image_size"]) if self.has_paper_size else self.image_size
+        click.get_current_context().with_resource(accepting_drift(image_size))
 
     def _find(self, network_arguments: dict[str, Any], to_attack: bool = False) -> StereoDataset:
         from supcore.data.dataset import StereoDataset, find_pairs
