@@ -4,10 +4,12 @@ import zlib
 from collections.abc import Sequence
 from typing import Any
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from supcore.errors import SupError
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.both_views import in_one_batch, share_a_batch
 from supcore.networks.fast.convolution_3d import Convolution3d
@@ -18,7 +20,7 @@ from supcore.networks.layers.losses import masked_quantile, masked_smooth_l1
 from supcore.networks.layers.regression import expected_sample
 from supcore.networks.layers.residual_features import PyramidFeatures
 from supcore.networks.options import DeepPrunerOptions
-from supcore.utils.runtime.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 
 TEMPERATURE = 7.0  # scales the softmax over the propagated PatchMatch candidates; larger is sharper
 _SLOPE = 0.1
@@ -221,6 +223,8 @@ class DeepPruner(StereoNetwork):
 
     def _reproducible_noise(self, images: Tensor, shapes: Sequence[tuple[int, ...]]) -> list[Tensor]:
         """Draw seeded random positions with the given shapes. Drawing on the CPU makes them device-independent."""
+        if is_exporting():
+            return self._constant_noise(shapes)
         generators = []
         for image in images:
             content = image.detach().float().cpu().numpy().tobytes() if self.options.redraw else b""
@@ -229,6 +233,20 @@ class DeepPruner(StereoNetwork):
         noise = []
         for _, *shape in shapes:
             noise.append(torch.cat([torch.rand((1, *shape), generator=generator) for generator in generators]))
+        return noise
+
+    def _constant_noise(self, shapes: Sequence[tuple[int, ...]]) -> list[Tensor]:
+        """Return the seeded positions as constants of an exported graph, which cannot contain a generator."""
+        if self.options.redraw:
+            raise SupError(
+                "DeepPruner: an exported graph cannot seed its search by the image; set the option redraw=false"
+            )
+        # NumPy has PyTorch's Mersenne Twister. `torch.rand` uses the lowest 24 bits of each of its numbers.
+        generator = np.random.RandomState(self.options.noise_seed % 2**32)
+        noise = []
+        for count, *shape in shapes:
+            bits = generator.randint(2**32, size=(1, *shape), dtype=np.uint32) % 2**24
+            noise.append(torch.from_numpy(bits.astype(np.float32) / 2**24).expand(count, *shape))
         return noise
 
 

@@ -3,6 +3,7 @@
 import pytest
 import torch
 
+from supcore.errors import SupError
 from tests.unit.networks.small import random_pair, untrained
 
 
@@ -95,3 +96,22 @@ def test_weights_may_have_half_the_precision(precision):
     expected = network.predict(left, right)
     found = network.to(precision).predict(left.to(precision), right.to(precision))
     assert (found - expected).abs().median() < 0.5
+
+
+class Positions(torch.nn.Module):
+    def __init__(self, **options):
+        super().__init__()
+        self.network = untrained("deeppruner", **options)
+
+    def forward(self, images):
+        return self.network._positions(images, None, None)
+
+
+@pytest.mark.thorough
+def test_an_export_contains_the_seeded_positions_unless_they_depend_on_the_image():
+    images = torch.cat(random_pair(32, 64))
+    positions = Positions(noise_seed=3)
+    exported = torch.export.export(positions, (images,)).module()
+    torch.testing.assert_close(exported(images), positions(images), rtol=0, atol=0)
+    with pytest.raises(SupError, match="set the option redraw"):
+        torch.export.export(Positions(redraw=True), (images,))
