@@ -149,6 +149,7 @@ rule index_dataset:
         # themselves. Moving a dataset therefore invalidates no results.
         entry=lambda wc, output: PLAN.dataset_entry(wc.dataset),
         layout_options=lambda wc, output: PLAN.layout_options(wc.dataset),
+        realigned_at=lambda wc, output: PLAN.realigned_at(wc.dataset),
     script:
         "../workflow_scripts/index_dataset.py"
 

@@ -1,10 +1,13 @@
 """Write the manifest that lists the stereo pairs in one split of a dataset on disk."""
 
+from contextlib import nullcontext
+
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import stored_pair
 from supcore.data.manifest import StereoSample, write_manifest
 from supcore.data.plausibility import check_pairs, doubt_gray_levels, views_of
 from supcore.data.sequences import are_frames_of_a_video
+from supcore.networks.guard.drifted_pairs import accepting_drift
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.configured_files import listed_pairs
 
@@ -17,7 +20,8 @@ with job(snakemake) as running:
     samples = [StereoSample(**row) for row in pairs.rows]
     doubt_damaged_files(samples)
     doubt_gray_levels(samples)  # check all pairs here, since later jobs may read them from a cache
-    check_pairs(samples, stored_pair)
+    with accepting_drift(tuple(params.realigned_at)) if params.realigned_at else nullcontext():
+        check_pairs(samples, stored_pair)
 
     # Tables print no confidence intervals for the frames of a video.
     if samples and are_frames_of_a_video(len(samples), lambda index: views_of(samples[index])[0][0], samples[0].left):

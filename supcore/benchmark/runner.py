@@ -45,6 +45,7 @@ from supcore.evaluation.predictions import judge_matcher
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of
+from supcore.networks.guard.drifted_pairs import checking_pairs_for
 from supcore.networks.guard.network import unguarded
 from supcore.networks.passes import Passes, frozen
 from supcore.networks.passes.precision import reported_precision
@@ -158,7 +159,8 @@ def benchmark(
     if checkpoint is not None:
         refuse_retired_run(checkpoint)
     given = given_entries(pool)
-    chosen = _chosen_pairs(pairs, read)
+    with checking_pairs_for([network], getattr(pairs, "image_size", None)):
+        chosen = _chosen_pairs(pairs, read)
     identity = network_identity(network)
     result = _description(network, identity, name, weights)
     result |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}

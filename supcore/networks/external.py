@@ -22,6 +22,7 @@ from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.options import ExternalNetworkOptions
 from supcore.networks.semi_global import fill_from_background
 from supcore.utils.files.package_files import resolve_path
+from supcore.utils.runtime.device import is_exporting
 
 ANSWER = "done"
 _SECONDS_TO_EXIT = 5  # time that the program has to exit after its stdin is closed
@@ -46,6 +47,8 @@ class ExternalNetwork(StereoNetwork):
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """Run the program on each pair, and return a list with one batch of disparity maps."""
+        if is_exporting():
+            raise SupError(f"{type(self).__name__}: a graph cannot contain an external program; run it from Python")
         if self._finalizer is None or not self._finalizer.alive:
             self._start()
         left_images = left.detach().permute(0, 2, 3, 1).float().cpu().numpy()

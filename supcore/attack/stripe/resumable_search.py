@@ -25,6 +25,7 @@ from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
 from supcore.networks.determinism import doubt_repetition
+from supcore.networks.guard.drifted_pairs import checking_pairs_for
 from supcore.networks.passes import Passes, frozen
 from supcore.networks.spec.bare_modules import check_network
 from supcore.perturbation import StereoPerturbation
@@ -73,7 +74,8 @@ def search_stripes(
     """
     networks = list(network) if isinstance(network, Sequence) else [network]
     check_limit("stripes", predictions, MOST_PREDICTIONS)
-    pairs = given_pairs(pairs)
+    with checking_pairs_for(networks, getattr(pairs, "image_size", None)):
+        pairs = given_pairs(pairs)
     crop_size = usable_crop_size(crop_size, networks)
     job = _begin_search(networks, sup, pairs, seed, crop_size, identity, checkpoint) | {"race": predictions}
     state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}

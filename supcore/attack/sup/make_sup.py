@@ -18,6 +18,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.given_pairs import Read, chosen_pairs, given_pairs
 from supcore.networks import StereoNetwork
 from supcore.networks.eval_mode import evaluation_mode
+from supcore.networks.guard.drifted_pairs import checking_pairs_for
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.plain_numbers import to_builtin
 from supcore.utils.process.default_device import cpu_as_default
@@ -108,7 +109,8 @@ def make_sup(
 
     # The seed also covers a dataset or a network that draws from the global random number generators.
     with forked_random_state(networks[0].device, derived_seed(seed, "make_sup")), evaluation_mode(*networks):
-        training, validation, all_pairs = _read_pairs(pairs, read, options)
+        with checking_pairs_for(networks):
+            training, validation, all_pairs = _read_pairs(pairs, read, options)
         assert training.image_size is not None
         sup = StereoPerturbation(to_builtin(size), training.image_size, epsilon)
         _optimize(networks, sup, training, validation, all_pairs, candidates, options, checkpoint, progress)

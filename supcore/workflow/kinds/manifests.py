@@ -32,6 +32,8 @@ class ListedPairs(StereoKind):
 
     def describe(self, result: Result, hash_cache: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
         settings = result.params | {"wildcards": result.wildcards}
+        if settings.get("realigned_at") is None:  # runs with an unguarded network keep their fingerprints
+            settings.pop("realigned_at", None)
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
         try:
             rows = _listed_rows(result, hash_cache)

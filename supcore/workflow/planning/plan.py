@@ -108,6 +108,12 @@ class Plan:
         """Names of the networks, in the configuration's order."""
         return list(self.config["networks"])
 
+    def realigned_at(self, dataset: str) -> list[int] | None:
+        """Return the size (H, W) at which guards realign a dataset's pairs, or None if a network has no guard."""
+        if not all(entry.get("guard") for entry in self.config["networks"].values()):
+            return None
+        return self.image_size(dataset)
+
     def architecture(self, network: str) -> str:
         """Return the architecture of a configured network: a built-in name or an import path."""
         return str(self.config["networks"][network].get("architecture", network))

@@ -7,6 +7,7 @@ from PIL import Image
 from supcore import guard
 from supcore.data import find_pairs
 from supcore.data.given_pairs import doubt_pairs, given_pairs
+from supcore.evaluation import evaluate_pairs
 from supcore.networks.guard.drifted_pairs import accepting_drift, checking_pairs_for
 from supcore.utils.validation.plausibility import DoubtError, noting_doubts
 from tests.toy_network import build_toy
@@ -45,3 +46,11 @@ def test_pairs_in_memory_are_accepted_if_all_networks_are_guarded():
         doubt_pairs(pairs)
     with checking_pairs_for([guarded, network]), pytest.raises(DoubtError, match="not rectified"):
         doubt_pairs(pairs)
+
+
+def test_an_evaluation_in_python_accepts_a_drift_only_with_a_guard(tmp_path):
+    network = build_toy()
+    for pairs in [drifted_files(tmp_path, 3)], [(LEFT, np.roll(RIGHT, 3, axis=0))]:
+        assert evaluate_pairs(guard(network), None, pairs)["offset"].between(2.5, 3.5).all()
+        with pytest.raises(DoubtError, match="not rectified"):
+            evaluate_pairs(network, None, pairs)
