@@ -18,6 +18,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.networks.fast.channels_last import for_padded_pooling
+from supcore.networks.guard.margins import SOFTNESS, soft_step
 from supcore.networks.layers.warping import sample_at_disparity
 
 CELL = 8  # px; the side of the cells in which the views are compared
@@ -54,7 +55,6 @@ CLEARLY_BETTER = 1.16
 LEAST_REFUTED = 0.25
 
 LEAST_EVIDENCE = 0.1  # the fraction of matching cells in a region below which the confidence falls toward 0
-SOFTNESS = 0.15  # the change of a margin over which attacks see a decision change
 
 
 class Verdict(NamedTuple):
@@ -127,12 +127,6 @@ def check(left: Tensor, right: Tensor, main: Tensor, fallback: Tensor, search_ra
     confidence = (_in_pixels(odds, size) - 2 * torch.log(1 + difference)).sigmoid()
     confirmed = torch.minimum(torch.minimum(kept, _in_pixels(matches, size)), confidence - 0.5)
     return Verdict(kept, confirmed, _in_pixels(evidence, size, "nearest"), confidence)
-
-
-def soft_step(margin: Tensor) -> Tensor:
-    """Return a smooth form of ``margin > 0``, in (0, 1)."""
-    # Without the limits, gradients become denormal numbers, which slow down a CPU's backward pass several times.
-    return (margin / SOFTNESS).clamp(-12, 12).sigmoid()
 
 
 def _smoothed_gray(images: Tensor) -> Tensor:

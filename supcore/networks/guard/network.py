@@ -12,7 +12,8 @@ from torch import Tensor
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.guard import VERSION
 from supcore.networks.guard.alignment import misalignment, raised, slope_of
-from supcore.networks.guard.check import check, soft_step
+from supcore.networks.guard.check import check
+from supcore.networks.guard.margins import soft_step
 from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 from supcore.utils.runtime.resume import network_identity
 
