@@ -28,6 +28,7 @@ class Levels:
         band: the lowest and the highest stored value, excluding outliers.
         quantiles: 256 quantiles of the stored values, used to test other ranges; empty if ``loss`` is empty.
         is_stated: whether the user has specified the value range.
+        inferred_bits: the bit depth that was inferred from the largest value of its pair; None if it was stated.
     """
 
     file: str
@@ -35,6 +36,7 @@ class Levels:
     band: tuple[float, float]
     quantiles: np.ndarray
     is_stated: bool
+    inferred_bits: int | None = None
 
 
 def stretched(stored: np.ndarray, value_range: Sequence[float]) -> np.ndarray:
@@ -121,6 +123,23 @@ def doubts_about_levels(images: Sequence[Levels]) -> list[FailedCheck]:
     else:
         remedy = "no --value-range suits all images, so leave such pairs out, or specify the camera's whole range"
     return [FailedCheck(f"{text}; {remedy}", is_strong=not all(image.is_stated for image in poor), topic=TOPIC)]
+
+
+def doubts_about_depths(images: Sequence[Levels]) -> list[FailedCheck]:
+    """Return one failed plausibility check if the images of one recording appear to have different bit depths.
+
+    Its dim pairs would be brightened, which weakens every perturbation on them.
+    """
+    files = {image.inferred_bits: image.file for image in reversed(images) if image.inferred_bits}
+    if len(files) < 2:
+        return []
+    fewest, most = min(files), max(files)
+    text = (
+        f"{files[fewest]}: uses only {fewest} bits, but {files[most]} uses {most}, so their brightness is ambiguous; "
+        f"specify the camera's range, such as --value-range 0:{2**most - 1} (value_range: [0, {2**most - 1}] in a "
+        "configuration's dataset, or in Python)"
+    )
+    return [FailedCheck(text, is_strong=True)]
 
 
 def _keeps_enough(image: Levels, value_range: tuple[float, float]) -> bool:

@@ -7,6 +7,7 @@ import re
 import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from threading import Lock
 from typing import Any, NamedTuple
@@ -87,7 +88,7 @@ def comparable_pixels(path: str | Path) -> np.ndarray:
     pixels = read_pixels(path)
     if pixels.stored.dtype == np.uint8 or not _fits_16_bits(pixels.stored):
         return pixels.stored
-    (image,) = _by_bits([path], [pixels], None)
+    (image,), _ = _by_bits([path], [pixels], None)
     levels = measure_levels(str(path), pixels.stored, image, None, None)
     return pixels.stored if levels and levels.loss else image
 
@@ -97,8 +98,11 @@ def read_views(
 ) -> tuple[list[np.ndarray], list[Levels]]:
     """Read images as :func:`read_images` does, and also return gray-level statistics for the rescaled images."""
     views = [read_pixels(path) for path in paths]
+    inferred = None
     if value_range is None:
-        images = _by_bits(paths, views, bits)
+        images, used_bits = _by_bits(paths, views, bits)
+        if bits is None and any(view.usual is None for view in views):
+            inferred = used_bits
     else:
         range_text(value_range)  # raises an error if the range is invalid
         value_range = [float(end) for end in value_range]
@@ -108,11 +112,11 @@ def read_views(
     for path, view, image in zip(paths, views, images, strict=True):
         if image is not view.stored:
             levels.append(measure_levels(str(path), view.stored, image, bits, value_range))
-    return images, list(filter(None, levels))
+    return images, [replace(each, inferred_bits=inferred) for each in levels if each]
 
 
-def _by_bits(paths: Sequence[str | Path], views: Sequence[_Pixels], bits: int | None) -> list[np.ndarray]:
-    """Convert views to uint8 by keeping the 8 most significant bits, see :func:`read_images`."""
+def _by_bits(paths: Sequence[str | Path], views: Sequence[_Pixels], bits: int | None) -> tuple[list[np.ndarray], int]:
+    """Keep the 8 most significant bits of the views, and also return their bit depth, see :func:`read_images`."""
     remedy = "specify the black and white levels with --value-range (value_range in a configuration)"
     largest = 0
     for path, view in zip(paths, views, strict=True):
@@ -129,7 +133,7 @@ def _by_bits(paths: Sequence[str | Path], views: Sequence[_Pixels], bits: int | 
         raise SupError(
             f"{paths[0]}: has values up to {largest}, more than {bits} bits can hold; correct bits, or {remedy}"
         )
-    return [_upper_bits(view.stored, bits) if view.usual is None else view.usual for view in views]
+    return [_upper_bits(view.stored, bits) if view.usual is None else view.usual for view in views], bits
 
 
 def _fits_16_bits(stored: np.ndarray) -> bool:

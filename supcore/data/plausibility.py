@@ -11,7 +11,7 @@ from weakref import WeakSet
 import numpy as np
 
 from supcore.data.encodings import numbered, parsed_range
-from supcore.data.gray_levels import Levels, doubts_about_levels
+from supcore.data.gray_levels import Levels, doubts_about_depths, doubts_about_levels
 from supcore.data.image_io import decoding, is_deep, read_views
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
@@ -68,7 +68,11 @@ def checking_realigned(realign: Realign) -> Iterator[None]:
 
 def check_pairs(samples: Sequence[StereoSample], read: Read) -> None:
     """Run plausibility checks on a sample of the pairs, and report the problems that most of the sample shows."""
-    doubt_gray_levels(_spread(samples, _PAIRS_FOR_RANGE))
+    for_range = _spread(samples, _PAIRS_FOR_RANGE)
+    levels = _levels_of_all(for_range)
+    if len(for_range) < len(samples) and any(image.inferred_bits for image in levels):
+        levels = _levels_of_all(samples)  # any single pair could be dim
+    _report_levels(levels)
     chosen = _spread(samples, CHECKED_PAIRS)
     try:
         pairs = [read(sample) for sample in chosen]
@@ -121,12 +125,20 @@ def doubt_cropping(sizes: Mapping[str, tuple[int, int]], remedy: str) -> None:
 
 
 def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
-    """Report if the 8-bit conversion leaves too few gray levels in any pair, and suggest a common value range."""
+    """Report if any pair keeps too few gray levels or has another bit depth, and suggest a common value range."""
+    _report_levels(_levels_of_all(samples))
+
+
+def _report_levels(levels: Sequence[Levels]) -> None:
+    report_failed_checks(*(doubts_about_levels(levels) or doubts_about_depths(levels)))
+
+
+def _levels_of_all(samples: Sequence[StereoSample]) -> list[Levels]:
     levels: list[Levels] = []
     with ThreadPool(4) as pool:
         for levels_of_pair in pool.imap(_levels_of, samples):
             levels += levels_of_pair
-    report_failed_checks(*doubts_about_levels(levels))
+    return levels
 
 
 def _levels_of(sample: StereoSample) -> list[Levels]:

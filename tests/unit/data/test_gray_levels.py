@@ -224,3 +224,13 @@ def test_commands_read_a_band_like_the_same_pair_in_8_bits(tmp_path):
         supcore("cut", *folders(name)[1::2], *options, "-o", tmp_path / "cut" / name)
     for command in ("apply", "cut"):
         assert files(tmp_path / command / "deep") == files(tmp_path / command / "plain")
+
+
+def test_a_dim_pair_of_a_recording_is_not_brightened(tmp_path):
+    write_pair(tmp_path, lambda view: 16 * view.astype(np.uint16), "0.png")
+    write_pair(tmp_path, lambda view: 4 * view.astype(np.uint16), "1.png")
+    folders = [tmp_path / side for side in SIDES]
+    with pytest.raises(SupError, match=r"1\.png: uses only 10 bits, but .*0\.png uses 12.* --value-range 0:4095"):
+        find_pairs(*folders)
+    bright, dim = StereoDataset(find_pairs(*folders, value_range=(0, 4095)))
+    assert float(dim.left.float().mean() / bright.left.float().mean()) == pytest.approx(0.25, abs=0.01)
