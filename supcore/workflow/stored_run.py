@@ -8,7 +8,7 @@ import hashlib
 import json
 import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -70,12 +70,24 @@ class StoredRun:
                 before, after = (hashlib.sha256(each).hexdigest() for each in (file.read_bytes(), text.encode()))
                 if before != after and not _is_record(path):
                     replacements[before] = after
+        self._remove_all_but(files)
         for table in map(Path, tables):
             # The commands that print a table read from its metadata file what the sources and the attacks were.
             metadata = table.with_suffix(".json")
             for file in (table, metadata) if metadata.is_file() else (table,):
                 write_text(self.folder.parent / file.name, _portable(file, replacements))
         return len(files)
+
+    def _remove_all_but(self, kept: Collection[Path]) -> None:
+        """Remove the results of earlier runs that the results folder no longer contains. Other files stay."""
+        for name, patterns in (_SHARED | _RESULTS).items():
+            for pattern in patterns:
+                for file in list(self.folder.glob(f"{name}/{pattern}")):
+                    if file.relative_to(self.folder) in kept:
+                        continue
+                    file.unlink()
+                    with suppress(OSError):  # the folder contains other files
+                        os.removedirs(file.parent)
 
     def _relative_paths(self) -> dict[str, str]:
         """Map this run's absolute folder paths to relative replacements, longest path first."""

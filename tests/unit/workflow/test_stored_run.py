@@ -43,3 +43,14 @@ def test_a_stored_sup_is_loadable_and_is_restored_byte_for_byte(tmp_path, monkey
     assert result.output_hashes(HashCache(), copy.places) == {"sup": [sha256(original)]}
     copy.take(result, None)
     assert restored.read_bytes() == original.read_bytes()
+
+
+def test_storing_again_removes_the_results_that_the_run_no_longer_has(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for folder, path in ("first", SUP), ("second", SUP.replace("eps0.02", "eps0.01")):
+        StereoPerturbation((8, 8), (8, 8), 0.02).save(Path(folder, path))
+        stored = StoredRun({"experiment": "tiny", "downloads": "downloads", "datasets": {}}, folder, folder)
+        stored.write([])
+        (stored.folder / "notes.txt").touch()
+    assert [each.name for each in stored.folder.glob("sups/*/*/*")] == ["full_eps0.01"]
+    assert (stored.folder / path).is_file()
