@@ -327,7 +327,9 @@ def attack_by_gradients(
     checkpoint = unfinished_work(output)
     training, validation = training_and_validation(pairs, options, checkpoint)
     header |= {"pairs": len(pairs), "seed": options.seed, "step_rule": options.step_rule}
-    earlier = growing_sup(output, sup, header) if options.continued_steps != MOST_FURTHER_STEPS else None
+    earlier = None
+    if options.continued_steps != MOST_FURTHER_STEPS:
+        earlier = growing_sup(output, sup, header, pairs, options)
     arguments = (model, sup, training, validation, options)
     with continuable(checkpoint):
         result = optimize_sup(*arguments, checkpoint=checkpoint, progress=report, earlier=earlier)
@@ -345,8 +347,11 @@ def attack_by_gradients(
     say_written(f"Wrote {output}. To compare it with noise on other pairs: supcore evaluate --sup {output} …")
 
 
-def growing_sup(output: Path, sup: StereoPerturbation, header: dict[str, Any]) -> StereoPerturbation | None:
-    """Return the SUP in ``output`` if the same attack has written it, and its error was still growing."""
+def growing_sup(
+    output: Path, sup: StereoPerturbation, header: dict[str, Any], pairs: StereoDataset, options: SupOptions
+) -> StereoPerturbation | None:
+    """Return the SUP in ``output`` if the same attack has written it at a lower limit, and was still growing."""
+    from supcore.evaluation.pair_hashes import hash_in, recorded_hashes
     from supcore.perturbation import StereoPerturbation
     from supcore.utils.files.tensors import read_tensors
 
@@ -355,9 +360,14 @@ def growing_sup(output: Path, sup: StereoPerturbation, header: dict[str, Any]) -
         is_same_attack = all(
             stored.get(key) == header.get(key) for key in ("weights_hash", "weights", "target", "pairs", "seed")
         )
-        if is_same_attack and stored.get("convergence") == "growing":
-            earlier = StereoPerturbation.load(output)
-            return earlier if (earlier.size, earlier.epsilon) == (sup.size, sup.epsilon) else None
+        if not is_same_attack or stored.get("convergence") != "growing":
+            return None
+        earlier = StereoPerturbation.load(output)
+        steps = stored.get("effort", {}).get("steps", earlier.train_step or 0)
+        has_same_pairs = {hash_in(pairs, index) for index in range(len(pairs))}.issuperset(recorded_hashes(stored))
+        is_shorter = steps < options.length(0) + options.continued_steps
+        if has_same_pairs and is_shorter and (earlier.size, earlier.epsilon) == (sup.size, sup.epsilon):
+            return earlier
     return None
 
 

@@ -1,5 +1,6 @@
 """Optimize a SUP on a dataset, with checkpoints from which an interrupted run resumes."""
 
+import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -29,6 +30,8 @@ from supcore.perturbation.compact import digest_of
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.runtime.stage_versions import versions_of
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
+
+logger = logging.getLogger(__name__)
 
 _ENDINGS = {
     "decided": f"its error exceeds {DECIDED_ERROR:g} %",
@@ -124,8 +127,14 @@ def optimize_sup(
         if given:
             job["candidates"] = {name: digest_of({"tiles": tiles}, {}) for name, tiles in given.items()}
         stored = load_checkpoint(checkpoint, job) or {}
+        if _exceeds_limit(stored.get("ascent", {}), options):
+            # The longer attack is archived, and resumes if the limit is raised again.
+            job["lowered_limit"] = options.continued_steps
+            stored = load_checkpoint(checkpoint, job) or {}
+            earlier = None
         state = stored.get("ascent", {})
         if stored and not state:
+            logger.warning("%s: has an earlier format, so its attack starts over from its strongest tiles", checkpoint)
             given["the unfinished optimization"] = strongest_tiles(stored)
         inherited = stored.get(HEADER, [])
         if earlier is not None and not stored:
@@ -190,3 +199,12 @@ def choice_note(header: Mapping[str, Any]) -> str:
     if "convergence" in header:
         note += f"; {_ENDINGS[header['convergence']]}"
     return note
+
+
+def _exceeds_limit(ascent: Mapping[str, Any], options: SupOptions) -> bool:
+    """Return whether the stored state of ``multistart`` has begun more steps than the options allow."""
+    if "long" not in ascent:
+        return False
+    unfinished = ascent["round"] or {"members": [], "length": 0}
+    begun = ascent["steps"] + len(unfinished["members"]) * unfinished["length"]
+    return bool(begun > options.length(0) + options.continued_steps)

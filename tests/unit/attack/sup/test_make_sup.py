@@ -178,3 +178,18 @@ def test_the_checkpoint_of_a_growing_attack_is_kept_and_a_candidate_is_continued
     assert StereoPerturbation.load(tmp_path / "work").left.equal(sup.left)
     origins = [start["origin"] for start in read_checkpoint(tmp_path / "work")["ascent"]["starts"]]
     assert origins.count("other") == 2  # it is validated, and then takes the first round
+
+
+def test_a_lower_limit_gives_the_sup_of_an_empty_folder_and_keeps_the_longer_attack(toy_network, tmp_path):
+    pair = torch.rand(2, 1, 3, 16, 32, generator=torch.Generator().manual_seed(0))
+
+    def attack(limit, name):
+        options = {"size": (16, 16), "continued_steps": limit, "checkpoint": tmp_path / name, "progress": False}
+        return make_sup(toy_network, [tuple(pair)], 0.002, **options)
+
+    attack(64, "shared")
+    longer = (tmp_path / "shared").read_bytes()
+    found, expected = attack(1, "shared"), attack(1, "empty")
+    assert found._header == expected._header
+    assert found.left.equal(expected.left)
+    assert longer in [file.read_bytes() for file in tmp_path.glob(".shared.replaced*")]
