@@ -28,6 +28,7 @@ from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
     Epsilon,
+    FiniteRange,
     Size,
     breadth_option,
     chosen_networks,
@@ -135,7 +136,7 @@ class OptimizerChoice(click.Choice[str]):
 )
 @click.option(
     "--alpha",
-    type=click.FloatRange(0, min_open=True),
+    type=FiniteRange(0, min_open=True),
     help="Step size of the optimizer clip. [default: epsilon / 5]",
 )
 @click.option(

@@ -21,6 +21,7 @@ from supcore.cli.common.doubts import doubts_option
 from supcore.cli.common.encoding import terminal_width
 from supcore.cli.common.options import (
     FileToRead,
+    FiniteRange,
     breadth_option,
     chosen_network,
     continuable,
@@ -93,7 +94,7 @@ if TYPE_CHECKING:
 )
 @click.option(
     "--effort",
-    type=click.FloatRange(0, min_open=True),
+    type=FiniteRange(0, min_open=True),
     default=1,
     show_default=True,
     help="Factor that scales the computational budget of the universal attacks. Below 1, the run is a quick "

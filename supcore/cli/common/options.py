@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import os
 import re
 import signal
@@ -74,6 +75,17 @@ class ImageSize(Size):
             return super().convert(value, param, ctx)
         except click.BadParameter as error:
             self.fail(f"{error.message}, or stored", param, ctx)
+
+
+class FiniteRange(click.FloatRange):
+    """Like ``click.FloatRange``, whose limits would let ``nan`` and ``inf`` pass."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        """Parse the value into a finite number within the range."""
+        number = super().convert(value, param, ctx)
+        if not math.isfinite(number):
+            self.fail(f"{value!r}: not a finite number", param, ctx)
+        return number
 
 
 class Epsilon(click.ParamType):
@@ -276,7 +288,7 @@ def optional_pair_options(command: Command) -> Command:
 
 def truth_options(command: Command, *, required: bool = False) -> Command:
     """Add the options for the location and encoding of the left view's ground truth to a command."""
-    factor = click.FloatRange(0, min_open=True)
+    factor = FiniteRange(0, min_open=True)
     options = [
         click.option(
             "--disparity",

@@ -18,6 +18,7 @@ from supcore.cli.common.chosen_pairs import PairOptions, take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
     Epsilon,
+    FiniteRange,
     Size,
     chosen_network,
     continuable,
@@ -81,7 +82,7 @@ def _default_of(setting: str) -> str:
 @click.option("--thorough", is_flag=True, help=f"Train for {THOROUGH} times as many steps.")
 @click.option(
     "--clean-share",
-    type=click.FloatRange(0, 1, max_open=True),
+    type=FiniteRange(0, 1, max_open=True),
     help="Fraction of training crops left unperturbed. Higher values reduce the clean error but increase the "
     f"worst-case error. {_default_of('clean_share')}",
 )
@@ -95,7 +96,7 @@ def _default_of(setting: str) -> str:
 )
 @click.option(
     "--learning-rate",
-    type=click.FloatRange(0, min_open=True),
+    type=FiniteRange(0, min_open=True),
     help="Peak learning rate, which decays to zero during training. The default is lower for larger networks. "
     + _default_of("learning_rate"),
 )
@@ -109,7 +110,7 @@ def _default_of(setting: str) -> str:
 )
 @click.option(
     "--original-share",
-    type=click.FloatRange(0, 1, max_open=True),
+    type=FiniteRange(0, 1, max_open=True),
     help="Save a weighted average of the fine-tuned and the original weights, in which the original weights have at "
     "least this fraction. Higher values reduce the clean error but increase the worst-case error. "
     + _default_of("original_share"),

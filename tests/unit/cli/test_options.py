@@ -86,3 +86,9 @@ def test_an_interruption_says_how_to_continue(tmp_path, capsys, checkpoint, line
 def test_by_default_a_benchmark_that_was_begun_on_the_cpu_resumes_there(tmp_path, option, begun_on, device):
     save_checkpoint(tmp_path / "unfinished", {"job": {"device": begun_on}})
     assert _resuming_device(option, tmp_path / "unfinished") == device
+
+
+@pytest.mark.parametrize(("command", "option"), [("attack", "--alpha"), ("defend", "--learning-rate")])
+@pytest.mark.parametrize("text", ["nan", "inf"])
+def test_a_number_that_is_not_finite_is_refused(command, option, text):
+    assert "not a finite number" in run(command, option, text).output
