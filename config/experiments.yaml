@@ -59,7 +59,7 @@ paper_psmnet_longer:
 gpu/clip:
   about: The paper's optimizer on the same PSMNet
   data: KITTI 2015 and 190 further KITTI pairs
-  time: 6 minutes on a GPU
+  time: minutes on a GPU
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/clip.yaml]
   makes: [tables/transfer.csv, tables/overlap.csv]
 
