@@ -3,9 +3,10 @@
 A GPU is divided into eight *slots*, each with an eighth of its memory. A small job uses a few slots of one GPU, and
 other jobs use whole GPUs. Snakemake limits the number of slots in use, but does not assign devices to jobs. Each job
 therefore locks one file per slot, in a per-user folder, until it exits. The kernel releases the locks even if the
-process is killed.
+process is killed. Next to each lock, a file names the run that has last held the slot.
 """
 
+import hashlib
 import logging
 import os
 import stat
@@ -16,6 +17,7 @@ from contextlib import suppress
 from math import ceil
 from pathlib import Path
 from urllib.parse import quote
+from uuid import uuid4
 
 from filelock import FileLock, Timeout
 
@@ -25,6 +27,7 @@ logger = logging.getLogger(__name__)
 
 VISIBLE = "CUDA_VISIBLE_DEVICES"
 AUTO_DEVICE = "SUPCORE_AUTO_DEVICE"  # the environment variable that decides what the device `auto` means
+_RUN = "SUPCORE_GPU_RUN"  # tells the jobs of a run how many GPUs they may use together, and the name of the run
 SLOTS = 8  # per GPU
 CONTEXT_MB = 1000  # the GPU memory of a process outside PyTorch's allocator
 POLL_SECONDS = 0.5
@@ -60,6 +63,11 @@ def claim_gpus(count: int, slots: int = SLOTS) -> list[str]:
         cards = _lock(cards, count, slots)
         os.environ[VISIBLE] = ",".join(cards)
     return cards
+
+
+def limit_gpus(count: int) -> None:
+    """Let the jobs that this process starts occupy at most ``count`` GPUs at the same time."""
+    os.environ[_RUN] = f"{count} {uuid4().hex}"
 
 
 def count_gpus() -> int:
@@ -123,23 +131,50 @@ def _lock(cards: list[str], count: int, slots: int) -> list[str]:
     for card, name in _identities(cards).items():
         locks[card] = [FileLock(folder / f"card {quote(name, safe='')} slot {slot}") for slot in range(SLOTS)]
 
+    # Later jobs wait behind this one. Otherwise, small jobs would keep taking the slots that a large job waits for.
+    queue = hashlib.sha256(str(sorted(lock.lock_file for lock, *_ in locks.values())).encode()).hexdigest()[:16]
     waits = False
-    while True:
-        with FileLock(folder / "all"):  # otherwise two processes could each hold half of the slots that they need
-            free = {card: list(filter(_try_to_lock, locks[card])) for card in locks}
-            chosen = sorted(free, key=lambda card: -len(free[card]))[:count]
-            is_enough = sum(len(free[card]) >= slots for card in chosen) == count
-            for card, held in free.items():
-                kept = slots if is_enough and card in chosen else 0
-                _claimed.extend(held[:kept])
-                for lock in held[kept:]:
-                    lock.release()
-        if is_enough:
-            return chosen
-        if not waits:
-            logger.info("waiting for %d free GPU(s) among %s", count, ",".join(cards))
-            waits = True
-        time.sleep(POLL_SECONDS)
+    with FileLock(folder / f"queue {queue}"):
+        while True:
+            with FileLock(folder / "all"):  # otherwise two processes could each hold half of the slots that they need
+                chosen = _take(locks, count, slots)
+            if chosen:
+                return chosen
+            if not waits:
+                logger.info("waiting for %d free GPU(s) among %s", count, ",".join(cards))
+                waits = True
+            time.sleep(POLL_SECONDS)
+
+
+def _take(locks: dict[str, list[FileLock]], count: int, slots: int) -> list[str]:
+    """Lock slots on the least occupied GPUs that the run's limit allows, and return these GPUs; [] if too few."""
+    limit, _, run = os.environ.get(_RUN, str(len(locks))).partition(" ")
+    free = {card: list(filter(_try_to_lock, locks[card])) for card in locks}
+    of_run = set()
+    for card, of_card in locks.items():
+        owners = [_owner(lock) for lock in of_card if not lock.is_locked]
+        if any(owner.is_file() and owner.read_text(encoding="utf-8") == run for owner in owners):
+            of_run.add(card)
+
+    chosen: list[str] = []
+    for card in sorted(free, key=lambda card: -len(free[card])):
+        is_allowed = len(of_run.union(chosen, [card])) <= max(count, int(limit))
+        if len(chosen) < count and len(free[card]) >= slots and is_allowed:
+            chosen.append(card)
+    if len(chosen) < count:
+        chosen = []
+    for card, held in free.items():
+        kept = slots if card in chosen else 0
+        for lock in held[:kept]:
+            _owner(lock).write_text(run, encoding="utf-8")
+            _claimed.append(lock)
+        for lock in held[kept:]:
+            lock.release()
+    return chosen
+
+
+def _owner(lock: FileLock) -> Path:
+    return Path(f"{lock.lock_file} owner")
 
 
 def _try_to_lock(lock: FileLock) -> bool:

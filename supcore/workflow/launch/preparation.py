@@ -17,7 +17,7 @@ from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, re
 from supcore.workflow.checks.gpu import gpu_problem
 from supcore.workflow.checks.selection_leakage import selection_conflicts, training_conflicts
 from supcore.workflow.fingerprints.planner import Planner
-from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, SLOTS, count_gpus, has_gpu, shareable_mb, slots_for
+from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, SLOTS, count_gpus, has_gpu, limit_gpus, shareable_mb, slots_for
 from supcore.workflow.kinds.evaluations import FORGOTTEN
 from supcore.workflow.launch.console import JobConsole
 from supcore.workflow.launch.job_order import CleanFirst
@@ -122,7 +122,7 @@ class Preparation:
         unreadable = self._fetching.unreadable_files(jobs)
         if unreadable:
             raise workflow_error(unreadable)
-        self._tell_of_idle_gpus()
+        self._limit_gpus()
         if not self._call.only_touches:
             self._refuse_missing_frames(jobs, of_fetched=False)
             self._fetching.fetch_released_files(jobs)
@@ -256,11 +256,12 @@ class Preparation:
             "in the configuration. SUPs and training runs that were finished on the CPU will then be recomputed"
         )
 
-    def _tell_of_idle_gpus(self) -> None:
-        """Warn if the local machine has more GPUs than Snakemake's ``gpu`` resource limit allows jobs to use."""
+    def _limit_gpus(self) -> None:
+        """Apply the limit on the resource ``gpu`` also to jobs that share GPUs, and warn if it leaves some idle."""
         limit = self._call.local_limit("gpu")
         if not self._uses_gpus or limit is None:
             return
+        limit_gpus(limit)
         gpus = count_gpus()
         if gpus > limit:
             LOGGER.warning(

@@ -78,6 +78,23 @@ def test_a_job_waits_until_enough_cards_are_free_at_once(start):
     assert first != second
 
 
+def test_the_small_jobs_of_a_run_stay_within_its_limit_and_leave_the_other_cards_to_other_runs(start):
+    cards = [cards_of(start(1, "0,1,2", slots=2, SUPCORE_GPU_RUN=f"1 {run}")) for run in "aaba"]
+    assert cards == [["0"], ["0"], ["1"], ["0"]]
+
+
+def test_later_small_jobs_wait_behind_a_large_one(start):
+    small = [start(1, "0,1", slots=2) for _ in range(2)]
+    first, _ = map(cards_of, small)
+    large = start(1, "0,1")
+    time.sleep(1)
+    later = start(1, "0,1", slots=2)
+    assert not select.select([large.stdout, later.stdout], [], [], 1)[0]
+    small[0].kill()
+    assert cards_of(large) == first
+    assert cards_of(later) != first
+
+
 def test_small_jobs_spread_over_the_cards_and_then_share_them(start):
     first = start(1, "0,1", slots=2)
     assert cards_of(first) == ["0"]
