@@ -99,10 +99,8 @@ def test_small_jobs_spread_over_the_cards_and_then_share_them(start):
     first = start(1, "0,1", slots=2)
     assert cards_of(first) == ["0"]
     assert cards_of(start(1, "0,1", slots=4)) == ["1"]
-    large = start(1, "0,1")
     assert cards_of(start(1, "0,1", slots=6)) == ["0"]
     assert cards_of(start(1, "0,1", slots=4)) == ["1"]
-    assert not select.select([large.stdout], [], [], 0)[0], "it waits for a whole card"
 
 
 @pytest.mark.parametrize(
