@@ -108,7 +108,8 @@ class StereoPerturbation:
             right: the same shape.
 
         Returns:
-            The perturbed pair. Gradients pass where the sum is in [0, 1], including the bounds.
+            The perturbed pair. Gradients pass where the tile is within ±epsilon and the sum in [0, 1], including the
+            bounds.
         """
         self._check_pair(left, right)
         fitted = self._fitted((left.shape[-2], left.shape[-1]))
@@ -197,7 +198,7 @@ class StereoPerturbation:
         if height < h or width < w or (is_full_size and not fits_evenly):
             what = f"perturbation of whole images of {h}x{w}" if is_full_size else f"tile of {h}x{w}"
             raise SupError(f"a {what} does not fit an image of {height}x{width}; resize the images to fit it")
-        repeated = tile.clamp(-self.epsilon, self.epsilon).repeat(1, -(-height // h), -(-width // w))
+        repeated = _clamp(tile, -self.epsilon, self.epsilon).repeat(1, -(-height // h), -(-width // w))
         return repeated if fits_evenly else repeated[:, :height, :width]
 
     def _apply(self, image: Tensor, tile: Tensor) -> Tensor:
@@ -298,8 +299,12 @@ def clamp_unit(image: Tensor) -> Tensor:
         >>> image.grad.tolist()
         [0.0, 1.0, 1.0, 0.0]
     """
-    clamped = image.detach().clamp(0, 1)
-    return torch.where(clamped == image, image, clamped)
+    return _clamp(image, 0, 1)
+
+
+def _clamp(values: Tensor, lowest: float, highest: float) -> Tensor:
+    clamped = values.detach().clamp(lowest, highest)
+    return torch.where(clamped == values, values, clamped)
 
 
 def _two_sides(name: str, sides: Any) -> tuple[int, int]:
