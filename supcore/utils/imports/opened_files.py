@@ -1,7 +1,8 @@
 """Track the files that a user's network reads, such as a checkpoint, since they affect its results.
 
-A Python audit hook reports the files that Python opens, but not the files that native code opens. Calls to common
-native loaders are therefore detected separately. Other files must be declared under ``networks.<name>.files``.
+A Python audit hook reports the files that Python opens, but not the files that native code opens. Therefore, a file
+also counts if the user's code passes its path to a call while it is built or first runs, or if a library passes it to a
+common native loader. A file whose path only native code knows must be declared under ``networks.<name>.files``.
 
 Weights are tracked wherever they are. In caches, system folders and installed packages, other files are tracked only
 if the user's own code opens them, because libraries keep files there that change without affecting any result.
@@ -11,13 +12,13 @@ import os
 import re
 import sys
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from functools import cache
 from importlib.util import source_from_cache
 from pathlib import Path
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any
 
 from supcore.utils.files import sha256
@@ -34,9 +35,13 @@ _READERS = ("torch", "numpy", "safetensors", "onnx", "onnxruntime", "joblib")
 _MACHINE = ("/proc", "/sys", "/etc")
 _SYSTEM = ("/dev", "/usr/lib", "/usr/share", "/usr/include", "/System", "/Library", f"{sys.base_prefix}/share")
 
-# The files that have been read, each with whether the user's own code has opened it.
-_NOTED: ContextVar[dict[Path, bool] | None] = ContextVar("opened files", default=None)
+_MONITOR = 4  # an identifier of `sys.monitoring` that is not reserved for debuggers, coverage or profilers
+_LONGEST_PATH = 4096
+
+# The files that have been read, each with whether the user's own code has opened it; None if it was opened for writing.
+_NOTED: ContextVar[dict[Path, bool | None] | None] = ContextVar("opened files", default=None)
 _HASHES: dict[str, dict[Path, str]] = {}  # keyed by network name
+_HAS_RUN: set[str] = set()  # the networks that have run since they were built
 
 
 def opened_files(name: str) -> dict[Path, str]:
@@ -45,31 +50,35 @@ def opened_files(name: str) -> dict[Path, str]:
 
 
 @contextmanager
-def noting_opened_files(name: str, *, builds: bool = False) -> Iterator[None]:
+def noting_opened_files(name: str, *, builds: bool = False, known: Iterable[Path] = ()) -> Iterator[None]:
     """Track the files that a network's code reads within the block.
 
     Files that it also writes are ignored, except for weights that it downloads to a cache.
 
     Args:
         name: the name of the network.
-        builds: whether the network is being built. Only then are function calls traced, which slows Python down.
+        builds: whether the network is being built. Only then are the calls of libraries traced, which is slow.
+        known: files that are tracked otherwise.
     """
     _listen()
-    noted: dict[Path, bool] = {}
+    noted: dict[Path, bool | None] = dict.fromkeys(map(_absolute, known))
     started = time.time_ns()
     watches_calls = builds and sys.getprofile() is None
     token = _NOTED.set(noted)
     if watches_calls:
         sys.setprofile(_note_call)
+    is_first = builds or name not in _HAS_RUN
     try:
-        yield
+        with _noting_arguments() if is_first else nullcontext():
+            yield
     finally:
         if watches_calls:
             sys.setprofile(None)
         _NOTED.reset(token)
 
+    (_HAS_RUN.discard if builds else _HAS_RUN.add)(name)
     hashes = _HASHES.setdefault(name, {})
-    files = [file for file, is_direct in noted.items() if _is_input(file, is_direct)]
+    files = [file for file, is_direct in noted.items() if is_direct is not None and _is_input(file, is_direct)]
     sources = own_sources(name) if any(file.suffix == ".py" for file in files) else set()
     for file in files:
         if file.resolve() in sources:
@@ -87,8 +96,57 @@ def _listen() -> None:
 
 
 def _note_event(event: str, arguments: tuple[Any, ...]) -> None:
-    if event == "open" and not arguments[2] & (os.O_WRONLY | os.O_RDWR):
-        _note(arguments[0], sys._getframe().f_back)
+    if event != "open":
+        return
+    path, _, flags = arguments
+    noted = _NOTED.get()
+    if not flags & (os.O_WRONLY | os.O_RDWR):
+        _note(path, sys._getframe().f_back)
+    # A log is no input, even if it is written only later. Weights may be downloaded first, and then read.
+    elif noted and flags & os.O_WRONLY and isinstance(path, str | os.PathLike) and not _WEIGHTS.search(str(path)):
+        noted[_absolute(path)] = None
+
+
+@contextmanager
+def _noting_arguments() -> Iterator[None]:
+    """Note the paths that the user's code passes to any call within the block."""
+    if sys.monitoring.get_tool(_MONITOR):  # an enclosing block already does
+        yield
+        return
+    sys.monitoring.use_tool_id(_MONITOR, "supcore")
+    try:
+        sys.monitoring.register_callback(_MONITOR, sys.monitoring.events.CALL, _note_arguments)
+        sys.monitoring.set_events(_MONITOR, sys.monitoring.events.CALL)
+        yield
+    finally:
+        sys.monitoring.set_events(_MONITOR, 0)
+        sys.monitoring.free_tool_id(_MONITOR)
+
+
+def _note_arguments(code: CodeType, offset: int, function: Any, first: Any) -> object:
+    if not _is_users_file(code.co_filename):
+        return sys.monitoring.DISABLE
+    frame = sys._getframe(1)
+    values = list(first) if type(first) in (list, tuple) else [first]  # such as the words of a command
+    # Python reveals only the first argument, which for a method is its object. The caller holds the others.
+    package = str(getattr(getattr(function, "__objclass__", function), "__module__", "")).partition(".")[0]
+    is_foreign = package not in (*_READERS, "supcore") and package not in sys.stdlib_module_names
+    if is_foreign and not hasattr(function, "__code__") and not hasattr(function, "forward"):
+        values += _values_at_hand(frame)
+    for value in values:
+        _note(value, frame)
+    return None
+
+
+def _values_at_hand(frame: FrameType) -> list[Any]:
+    code = frame.f_code
+    return [*frame.f_locals.values(), *code.co_consts, *map(frame.f_globals.get, code.co_names)]
+
+
+@cache
+def _is_users_file(name: str) -> bool:
+    file = Path(name)
+    return not (name.startswith("<") or is_installed(file) or file.is_relative_to(Path(__file__).parents[2]))
 
 
 def _note_call(frame: FrameType, event: str, returned: Any) -> None:
@@ -101,7 +159,7 @@ def _note_call(frame: FrameType, event: str, returned: Any) -> None:
     # `safe_open` is a native class whose arguments are invisible, so note the paths that its caller has at hand.
     paths = []
     if "safe_open" in code.co_names:
-        paths += [*frame.f_locals.values(), *code.co_consts, *map(frame.f_globals.get, code.co_names)]
+        paths += _values_at_hand(frame)
     if frame.f_back is not None and "safe_open" in frame.f_back.f_code.co_names:
         paths.append(returned)
     for path in paths:
@@ -111,13 +169,18 @@ def _note_call(frame: FrameType, event: str, returned: Any) -> None:
 
 def _note(path: Any, frame: FrameType | None) -> None:
     noted = _NOTED.get()
-    if noted is None or not isinstance(path, str | os.PathLike):
+    if noted is None or not isinstance(path, str | bytes | os.PathLike) or len(os.fspath(path)) > _LONGEST_PATH:
         return
     text = os.fsdecode(path)
     with suppress(ValueError):
         text = source_from_cache(text) if text.endswith(".pyc") else text
-    file = Path(os.path.normpath(Path(text).absolute()))
-    noted[file] = noted.get(file, False) or (file.suffix != ".py" and _is_users_call(frame))
+    file = _absolute(text)
+    if noted.get(file, False) is False:
+        noted[file] = file.suffix != ".py" and _is_users_call(frame)
+
+
+def _absolute(path: str | os.PathLike[str]) -> Path:
+    return Path(os.path.normpath(Path(path).absolute()))
 
 
 def _is_users_call(frame: FrameType | None) -> bool:

@@ -89,10 +89,35 @@ def test_weights_that_the_code_reads_are_inputs_wherever_they_are(tmp_path, monk
         "    super().__init__()",
         f"    PATH, PLACE = {str(file)!r}, {place!r}" if "PATH" in reading else f"    PLACE = {place!r}",
         f"    {reading}",
-        f"    pandas.read_json('{fonts}')  # as a library reads its own cache",
+        f"    list(map(pandas.read_json, ['{fonts}']))  # as a library reads its own cache",
     )
     build_network(name, **GIVEN)
     assert list(opened_files(name)) == [file]
+
+
+@pytest.mark.parametrize(
+    "reading",
+    [
+        "cv2.FileStorage(f'{FOLDER}/rig' + '.yml', cv2.FILE_STORAGE_READ)",
+        "path = os.path.join(FOLDER, 'rig.yml'); cv2.FileStorage().open(path, cv2.FILE_STORAGE_READ)",
+        "subprocess.run(['cat', FOLDER + '/rig.yml'], capture_output=True)",
+        "ctypes.CDLL(None).fopen(FOLDER.encode() + b'/rig.yml', b'r')",
+    ],
+)
+def test_a_file_that_the_code_passes_to_compiled_code_is_an_input_but_its_log_is_not(tmp_path, reading):
+    (tmp_path / "rig.yml").write_text("%YAML:1.0\n---\ndoffs: 2\n")
+    (tmp_path / "log.txt").write_text("earlier")
+    name = variant(
+        tmp_path,
+        "def __init__(self):",
+        "    import ctypes, cv2, os, subprocess",
+        "    super().__init__()",
+        f"    FOLDER = {str(tmp_path)!r}",
+        f"    {reading}",
+        "    open(FOLDER + '/log.txt', 'a').close()",
+    )
+    build_network(name, **GIVEN)
+    assert list(opened_files(name)) == [tmp_path / "rig.yml"]
 
 
 def test_of_several_sets_of_weights_one_must_be_chosen(tmp_path):
