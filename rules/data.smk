@@ -29,6 +29,7 @@ rule render_scenes:
         # This job saves no checkpoint. The path only locates a lock, which keeps concurrent runs from writing the same
         # images.
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/render_scenes/{wc.dataset}/{wc.split}.pt",
+        unhashed=["checkpoint"],
     script:
         "../workflow_scripts/render_scenes.py"
 
@@ -55,6 +56,7 @@ rule export_motorcycle:
         # This job saves no checkpoint. The path only locates a lock, which keeps concurrent runs from writing the same
         # images.
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/export_motorcycle/{wc.dataset}/{wc.split}.pt",
+        unhashed=["checkpoint"],
     script:
         "../workflow_scripts/export_motorcycle.py"
 
@@ -90,6 +92,7 @@ rule export_oak_d:
         # This job saves no checkpoint. The path only locates a lock, which keeps concurrent runs from writing the same
         # images.
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/export_oak_d/{wc.dataset}/{wc.split}.pt",
+        unhashed=["places", "checkpoint"],
     script:
         "../workflow_scripts/export_oak_d.py"
 
@@ -119,6 +122,7 @@ rule download_dataset:
             "registry": config["weights_registry"],
             "downloads": config["downloads"],
         },
+        unhashed=["places"],
     script:
         "../workflow_scripts/download_dataset.py"
 
@@ -168,5 +172,6 @@ rule download_class_maps:
     params:
         result=lambda wc, output: kind("downloaded class maps"),
         places=lambda wc, output: {"registry": config["weights_registry"]},
+        unhashed=["places"],
     script:
         "../workflow_scripts/download_class_maps.py"

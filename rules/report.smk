@@ -44,6 +44,7 @@ rule benchmark_network:
         checkpoint=lambda wc, output: (
             f"{RESULTS}/checkpoints/benchmark_network/{wc.dataset}/{wc.network}/{wc.weights}.pt"
         ),
+        unhashed=["checkpoint"],
     script:
         "../workflow_scripts/benchmark_network.py"
 
@@ -264,6 +265,7 @@ rule store_results:
         "../envs/jobs.yaml"
     params:
         places=lambda wc, output: {"results": RESULTS, "shared": SHARED},
+        unhashed=["places"],
     script:
         "../workflow_scripts/store_results.py"
 

@@ -138,6 +138,7 @@ rule study_table:
         study=lambda wc: dict(STUDIES.by_name[wc.study].settings),
         study_reads=lambda wc: settings_of(*STUDIES.by_name[wc.study].reads),
         published=PUBLISHED,
+        unhashed=["places"],
     script:
         "../workflow_scripts/study_table.py"
 

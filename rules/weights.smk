@@ -27,6 +27,7 @@ rule bundled_weights:
         },
         content=lambda wc: file_content(weights_entry(wc)["bundled"]),
         reading=reading_options,
+        unhashed=["places"],
     script:
         "../workflow_scripts/convert_weights.py"
 
@@ -64,6 +65,7 @@ rule download_weights:
             "entry": PLAN.released_name(wc.network, wc.weights),
             "downloads": config["downloads"],
         },
+        unhashed=["places"],
     script:
         "../workflow_scripts/download_weights.py"
 
@@ -100,6 +102,7 @@ rule released_weights:
         parameters=lambda wc: released_weights_entry(wc).parameters,
         difference=weights_difference,
         places=lambda wc, output: {"image_unit": IMAGE_UNIT},
+        unhashed=["places"],
     script:
         "../workflow_scripts/convert_weights.py"
 
@@ -141,6 +144,7 @@ rule train_stereo:
         versions=versions("images", "networks", "training"),
         checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/train_stereo/{wc.network}/{wc.weights}.pt",
+        unhashed=["checkpoint_every", "checkpoint"],
     script:
         "../workflow_scripts/train_stereo.py"
 
@@ -190,6 +194,7 @@ rule finetune_stereo:
         checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/finetune_stereo/{wc.network}/{wc.weights}.pt",
         command=lambda wc, output: CALL.command_for(output.weights),
+        unhashed=["checkpoint_every", "checkpoint", "command"],
     script:
         "../workflow_scripts/finetune_stereo.py"
 
@@ -232,6 +237,7 @@ rule untrained_weights:
         seed=config["seed"],
         network=lambda wc: PLAN.built(wc.network, wc.weights),
         places=lambda wc, output: {"image_unit": IMAGE_UNIT},
+        unhashed=["places"],
     script:
         "../workflow_scripts/untrained_weights.py"
 

@@ -12,21 +12,22 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from supcore.errors import SupError
 from supcore.utils.cache.hashing import HashCache
 from supcore.utils.cache.kind import Kind
 from supcore.utils.cache.record import Files, Hashes, Record
 from supcore.utils.cache.stale_reasons import Change, changed_settings
 from supcore.utils.files import read_json, write_json
 
-# Params that specify where a job reads and stores files. All others affect its result, checkpoints and cached values.
-PLACES = ("places", "checkpoint", "checkpoint_every", "clean", "kept", "command")
+# The param in which a rule lists the params that do not affect its result, such as the folder of a cache.
+UNHASHED = "unhashed"
 SCRIPT = "hash of the script"  # the name of a setting, which no param can have
 UNLISTED = "cannot be listed"  # replaces the hash of a listing whose files cannot be enumerated
 
 
 def plain_params(params: Mapping[str, Any]) -> dict[str, Any]:
     """Return a job's params without its :class:`Kind`, merging the entries of ``settings`` into the top level."""
-    plain = {name: value for name, value in params.items() if not isinstance(value, Kind)}
+    plain = {name: value for name, value in params.items() if not isinstance(value, Kind) and name != UNHASHED}
     if isinstance(plain.get("settings"), dict):
         return dict(plain.pop("settings")) | plain
     return plain
@@ -34,7 +35,20 @@ def plain_params(params: Mapping[str, Any]) -> dict[str, Any]:
 
 def counted_params(params: Mapping[str, Any]) -> dict[str, Any]:
     """Return the :func:`plain_params` that affect the result of a job."""
-    return plain_params({name: value for name, value in params.items() if name not in PLACES})
+    unhashed = unhashed_params(params)
+    return plain_params({name: value for name, value in params.items() if name not in unhashed})
+
+
+def unhashed_params(params: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the params that the rule excludes from its fingerprint.
+
+    Raises:
+        SupError: the param ``unhashed`` is not a list of the names of other params.
+    """
+    names = params.get(UNHASHED, [])
+    if not isinstance(names, list | tuple) or not all(isinstance(name, str) and name in params for name in names):
+        raise SupError(f"param {UNHASHED}: is {names!r}; list the names of the params that do not affect the result")
+    return {name: params[name] for name in names}
 
 
 class Result:
@@ -71,7 +85,7 @@ class Result:
         self.rule = rule
         self.wildcards = dict(wildcards)
         self.params = counted_params(params)
-        self.places = {name: value for name, value in params.items() if name in PLACES}
+        self.places = unhashed_params(params)
         self.inputs = {name: paths for name, paths in inputs.items() if paths and name not in kind.uncounted}
         self.followed = inputs.get(kind.follows, [])
         self.sources = kind.source_paths(self.params | self.places)

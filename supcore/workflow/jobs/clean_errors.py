@@ -1,9 +1,10 @@
 """Report a network's metrics on clean images, and compare them with the paper's if the setup is the same.
 
-The comparison reveals wrong weights before hours are spent on attacking them. It reads the configuration instead of the
-rule's params, so that it does not affect the fingerprint.
+A contradiction stops the run before hours are spent on attacking wrong weights. The comparison reads the configuration
+instead of the rule's params, so that it does not affect the fingerprint.
 """
 
+import json
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ import pandas as pd
 
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.published.paper_frames import are_paper_frames
+from supcore.networks.spec.resolution import default_options
 from supcore.reporting.reproduction.comparison import FLOORS, IMAGE_SIZE, RELATIVE_TOLERANCE
 from supcore.reporting.reproduction.published import load_published
 from supcore.workflow.planning.paper import published_folder
@@ -54,7 +56,7 @@ class CleanEvaluation:
         """Summarize the per-image records, which contain D1 in percent and EPE in pixels.
 
         Returns:
-            A line with the mean and published errors, and a warning if D1 is far from the published value (else None).
+            A line with the mean and published errors, and the problem if D1 contradicts the paper (else None).
         """
         d1 = float(records["d1"].mean())
         epe = float(records["epe"].mean())
@@ -72,19 +74,19 @@ class CleanEvaluation:
             return line, None
 
         # With the same frames and weights, only rounding and DeepPruner's random search can change the mean. The
-        # tolerance is the same as in paper_comparison.csv, so the warning never contradicts that table.
+        # tolerance is the same as in paper_comparison.csv, so this check never contradicts that table.
         tolerance = max(RELATIVE_TOLERANCE * published_d1, FLOORS["d1"])
         is_lower = d1 < published_d1
         if abs(d1 - published_d1) <= tolerance:
             return line, None
         if is_lower and self._is_corrected():
             return f"{line}; a lower error is expected, since the run corrects the paper's settings", None
-        warning = (
+        problem = (
             f"the clean D1 error is {d1:.2f} %, but the paper reports {published_d1:.2f} % for the same frames and "
             f"weights; check that the checkpoint in {self.plan.config['downloads']} is the authors' file, and check "
             f"the options in networks.{self.network} and the files in datasets.{self.dataset}.root"
         )
-        return line, warning
+        return line, problem
 
     @property
     def _layout(self) -> str:
@@ -108,15 +110,24 @@ class CleanEvaluation:
         return has_paper_options and tuple(self.plan.image_size(self.dataset)) == IMAGE_SIZE
 
     def _has_paper_weights(self) -> bool:
-        entry = self.plan.config["networks"][self.network]["weights"][self.weights]
-        if entry.get("registry") not in _PAPER_WEIGHTS[self._layout]:
+        """Return whether the weights are the paper's, and run unguarded with its options or with their corrections."""
+        released = self.plan._pretrained(self.network, self.weights)
+        if released is None or released.unlike_paper is not None:
             return False
-        return self.plan.released_weights(self.network, self.weights).unlike_paper is None
+        if released.label.rpartition("/")[2] not in _PAPER_WEIGHTS[self._layout]:
+            return False
+        built = self.plan.built(self.network, self.weights)
+        defaults = default_options(self.plan._architecture(self.network))
+        # Lists and tuples are equal in JSON.
+        known = [json.dumps(defaults | released.network_options(as_published=flag)) for flag in (True, False)]
+        is_unchanged = json.dumps(defaults | built["options"]) in known
+        return is_unchanged and "guard" not in built and built["precision"] == "float32"
 
     def _is_corrected(self) -> bool:
         """Return whether the run corrects the network options or the clipped ground truth of the paper's code."""
         options = self.plan.network_options(self.network, self.weights)
-        corrections = self.plan.released_weights(self.network, self.weights).corrected
+        released = self.plan._pretrained(self.network, self.weights)
+        corrections = released.corrected if released else {}
         if any(options.get(name) == value for name, value in corrections.items()):
             return True
         # The paper's code clips the ground truth of FlyingThings3D.

@@ -15,10 +15,10 @@ from supcore.errors import NoGradientError
 from supcore.evaluation.display_names import print_miniatures, print_names
 from supcore.networks.spec.advice import entered_by
 from supcore.utils.cache.compute_once import lock_job
-from supcore.utils.cache.result import counted_params
+from supcore.utils.cache.result import counted_params, unhashed_params
 from supcore.utils.files import checked_writes, read_json, remove_leftovers
 from supcore.utils.runtime.provenance import USED_BACKENDS, write_provenance
-from supcore.utils.validation.plausibility import noting_doubts
+from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 from supcore.workflow.fingerprints.job import Making
 from supcore.workflow.jobs.gpu_slots import SLOTS
 from supcore.workflow.jobs.job_errors import FULL_GPU, explain_error, lasting_error, note_lasting_error
@@ -68,17 +68,17 @@ class Job:
         return self.device | USED_BACKENDS if self.device else self.device
 
     def _report_clean_errors(self, snakemake: Any, records: Any, left_images: list[str]) -> None:
-        """Log the mean of the per-image ``records`` of ``evaluate_clean``, and warn if it is far from the paper's."""
+        """Log the mean of the per-image ``records`` of ``evaluate_clean``, and stop if it contradicts the paper's."""
         # Imported here so that other jobs start faster.
         from supcore.workflow.jobs.clean_errors import CleanEvaluation
         from supcore.workflow.planning.plan import Plan
 
         names = snakemake.wildcards
         evaluation = CleanEvaluation(Plan(snakemake.config), names.dataset, names.network, names.weights, left_images)
-        line, warning = evaluation.report(records)
+        line, problem = evaluation.report(records)
         self.log.info("result: %s", line)
-        if warning:
-            self.warn(f"{names.network} on {names.dataset}: {warning}")
+        if problem:
+            report_failed_checks(FailedCheck(f"{names.network} on {names.dataset}: {problem}", is_strong=True))
 
 
 @contextmanager
@@ -120,7 +120,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     provenance["inputs"] = {
         name: path for name, path in provenance["inputs"].items() if not name.startswith("awaited[")
     }
-    checkpoint = snakemake.params.get("checkpoint")
+    checkpoint = unhashed_params(dict(snakemake.params.items())).get("checkpoint")
     lock: AbstractContextManager[None] = nullcontext()
     if checkpoint:
         # A waiting job blocks its GPU, so the waiting time is limited.

@@ -60,7 +60,7 @@ class Job:
 
 
 def jobs_of(state):
-    jobs = [Job("converted", "weights", {"places": {"file": "weights.txt"}})]
+    jobs = [Job("converted", "weights", {"places": {"file": "weights.txt"}, "unhashed": ["places"]})]
     for seed in state["seeds"]:
         inputs = {"weights": ["results/weights.txt"], "pairs": ["pairs.txt"]}
         jobs.append(

@@ -9,7 +9,7 @@ from tests.configurations import planned
 PAPER_FRAMES = range(160, 200)
 
 
-def report(d1, architecture="psmnet", weights="kitti15", mode="as_published", frames=PAPER_FRAMES, **dataset):
+def report(d1, architecture="psmnet", weights="kitti15", mode="as_published", frames=PAPER_FRAMES, entry=(), **dataset):
     """The line and the warning for a network and a dataset that have other names than in the paper."""
     split = {"dataset": "streets", "split": "train"}
     config = {
@@ -18,7 +18,7 @@ def report(d1, architecture="psmnet", weights="kitti15", mode="as_published", fr
         "datasets": {
             "streets": {"layout": "kitti2015", "root": "kitti", "splits": {"train": ":160", "test": "160:"}} | dataset
         },
-        "networks": {"mine": {"architecture": architecture, "weights": {"w": {"registry": weights}}}},
+        "networks": {"mine": {"architecture": architecture, "weights": {"w": {"registry": weights}}} | dict(entry)},
         "sups": {"training": split, "validation": split, "weights": ["w"], "sizes": ["tile64"], "epsilons": [0.02]},
         "evaluation": {"datasets": {"streets": {"split": "test", "weights": ["w"]}}},
     }
@@ -41,7 +41,7 @@ def report(d1, architecture="psmnet", weights="kitti15", mode="as_published", fr
         (2.5, {"layout": "kitti2012", "weights": "kitti12", "frames": range(160, 194)}, "2.56", False),
     ],
 )
-def test_an_error_far_from_the_published_one_is_a_warning(d1, settings, published, is_warned):
+def test_an_error_far_from_the_published_one_is_a_problem(d1, settings, published, is_warned):
     line, warning = report(d1, **settings)
     assert line.startswith(f"clean D1 {d1:.2f} % (published: {published} %), EPE 1.500 px on ")
     assert (warning is not None) == is_warned
@@ -59,6 +59,8 @@ def test_an_error_far_from_the_published_one_is_a_warning(d1, settings, publishe
         {"layout_options": {"disparity": "disp_noc_0"}},
         {"weights": "kitti12"},
         {"weights": "distilled"},
+        {"entry": {"guard": True}},
+        {"entry": {"options": {"max_disparity": 96}}},
         {"architecture": "raft_stereo"},
     ],
 )

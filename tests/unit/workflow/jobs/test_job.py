@@ -37,7 +37,7 @@ def run_job(folder, params, attempt, too_few_slots=None):
         rule="make",
         input=Namedlist(fromdict={"data": "input"}),
         output=Namedlist(fromdict={"file": "made", "folder": "folder", "provenance": "made.json"}),
-        params=Namedlist(fromdict=params),
+        params=Namedlist(fromdict=params | {"unhashed": [name for name in params if name.startswith("checkpoint")]}),
         wildcards={},
         log=["log"],
         config={"mode": "corrected"},
