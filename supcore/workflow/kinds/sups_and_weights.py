@@ -20,6 +20,7 @@ from supcore.utils.files import read_json
 from supcore.utils.files.package_files import normalized_path
 from supcore.workflow import upgrade
 from supcore.workflow.kinds.base import StereoKind
+from supcore.workflow.kinds.corrections import CORRECTED, mark_corrected_faults
 from supcore.workflow.kinds.job_networks import networks_of
 from supcore.workflow.kinds.unverified_weights import has_load_hooks, may_pad_too_little, needs_conversion
 
@@ -28,7 +29,8 @@ class _Work(StereoKind):
     def took_work(self, record_file: Path) -> bool:
         """Return whether the metadata file shows that the result was trained or optimized, not merely converted."""
         try:
-            return "history" in read_json(record_file)["artifacts"]
+            provenance = read_json(record_file)
+            return "history" in provenance["artifacts"] or "own_attack" in provenance["settings"]["rule"]
         except OSError, ValueError, KeyError, TypeError:
             return record_file.with_suffix(".safetensors").exists()
 
@@ -53,7 +55,13 @@ class Sup(_Work):
         record = super().read(result, hash_cache, file)
         if record is not None:
             upgrade.accept_finished_sup(result, record, file or result.record_file)
+            mark_corrected_faults(record, file or result.record_file)
         return record
+
+    def reworded(self, result: Result, change: Change) -> Change:
+        if change.setting == CORRECTED:
+            return replace(change, words="an earlier release computed it wrongly")
+        return super().reworded(result, change)
 
     def archive_location(self, first: Path) -> tuple[Path, Path]:
         folder = first.parents[5] / "replaced_sups"
