@@ -32,6 +32,7 @@ nav:
       - In your own script: how-to/own-script.md
       - Protect a network: how-to/defense.md
       - Your network in the paper's table: how-to/compare.md
+      - Your attack in the table: how-to/own-attack.md
       - Other data:
           - Your own pairs: how-to/own-pairs.md
           - Datasets: how-to/data-sets.md

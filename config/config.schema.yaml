@@ -160,7 +160,7 @@ properties:
         description: >-
           Sources, under names that you choose. A name that starts with `each_network` expands to one source per
           network, so `each_network_stripes` yields `psmnet_stripes` and so on. Only stripe searches include
-          `target_only` networks.
+          `target_only` networks. A key that has no effect on its source is refused.
         type: object
         default: {each_network: {}}
         propertyNames: {$ref: "#/$defs/name"}
@@ -179,6 +179,18 @@ properties:
                 Collection of existing SUPs under `perturbations` in the weights registry, such as `authors`, to use
                 instead of optimizing.
               $ref: "#/$defs/name"
+            attack:
+              description: >-
+                Your own attack, as `file.py:function`; see `docs/how-to/own-attack.md`. Without `network`, the source
+                `ours` yields `psmnet_ours` and so on.
+              type: string
+            options:
+              description: Keyword arguments of your own attack.
+              type: object
+            files:
+              description: Further files that your own attack depends on, as for a network.
+              type: array
+              items: {type: string, minLength: 1}
             stripes:
               description: >-
                 Search for stripes, without gradients. The value is the approximate number of forward passes, `quick`,

@@ -32,5 +32,5 @@ class Rounded(StereoNetwork):
         return [output.disparity, *output.auxiliary]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """The loss of the network, which attacks increase."""
+        """The training loss. Only targeted attacks and the paper's optimizer use it; the default raises D1."""
         return self.network.loss(output, target)

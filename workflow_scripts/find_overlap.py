@@ -10,7 +10,7 @@ from supcore.utils.files import atomic_path
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.overlaps import compared_pairs
-from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
+from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS, OWN_ATTACKS
 
 
 def read_manifests(names, paths):
@@ -72,7 +72,7 @@ with job(snakemake) as running:
             continue
         finding = f"{row['shared']} frames of {row['reported']} are also used for {row['role']}"
         is_of_sup = row["role"].startswith(("optimizing SUPs (", "optimizing released SUPs ("))
-        if is_of_sup and snakemake.config["mode"] != "as_published":
+        if row["role"].startswith(OWN_ATTACKS) or (is_of_sup and snakemake.config["mode"] != "as_published"):
             report_failed_checks(FailedCheck(f"{finding}; remove them from one of the splits", is_strong=True))
         else:
             running.log.warning("warning: %s", finding)

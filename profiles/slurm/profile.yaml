@@ -31,6 +31,7 @@ set-resources:
   train_stereo: *network
   finetune_stereo: *network
   search_stripes: *network
+  own_attack: *network
   evaluate_clean: *network
   evaluate_perturbed: *network
   evaluate_study: *network

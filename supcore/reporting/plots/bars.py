@@ -197,7 +197,7 @@ def _has_published(rows: pd.DataFrame, metric: str) -> bool:
 def _draw_series(
     axes: Axes, rows: pd.DataFrame, positions: pd.Series[float], metric: str, numbers: bool, **look: Any
 ) -> None:
-    """Draw one bar per group, with its interval, the published value and, optionally, a numeric label."""
+    """Draw one bar per group, with its interval, its spread over seeds, the published value and any label."""
     mean = rows[f"{metric}_mean"] if f"{metric}_mean" in rows else rows[metric]
     axes.barh(positions, mean, **look)
     right_end = mean
@@ -207,6 +207,11 @@ def _draw_series(
         above = (rows[f"{metric}_ci_high"] - mean).clip(lower=0)
         axes.errorbar(mean, positions, xerr=[below, above], fmt="none", ecolor="0.15", elinewidth=0.7)
         right_end = rows[f"{metric}_ci_high"].fillna(mean)
+    spread = rows.get(f"{metric}_seed_std", pd.Series(dtype=float))
+    if spread.notna().any():
+        for ends in (mean - spread, mean + spread):
+            axes.plot(ends.clip(lower=0), positions, linestyle="none", marker="|", markersize=4, color="0.15")
+        right_end = right_end.combine(mean + spread, np.fmax)
 
     published = rows.get(f"published_{metric}", pd.Series(dtype=float)).reindex(rows.index)
     if published.notna().any():

@@ -164,6 +164,9 @@ def _draw_errors(axes: Axes, line: pd.DataFrame, look: LineStyle, metric: str) -
     low = line[f"{metric}_ci_low"]
     high = line[f"{metric}_ci_high"]
     axes.fill_between(line.index, low, high, color=look["color"], alpha=0.15, linewidth=0)
+    spread = line.get(f"{metric}_seed_std", pd.Series(dtype=float))
+    if spread.notna().any():
+        axes.errorbar(line.index, line[f"{metric}_mean"], spread, fmt="none", ecolor=look["color"], elinewidth=0.7)
     published = line.get(f"published_{metric}", pd.Series(dtype=float))
     if not published[published.index > 0].notna().any():  # do not draw a line for the clean value alone
         return False

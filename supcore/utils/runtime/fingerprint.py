@@ -41,6 +41,8 @@ def _decisive(value: Any) -> Any:
         return [_decisive(item) for item in value]
     if not isinstance(value, Mapping):
         return value
+    if value.keys() >= {"function", "options", "code"}:  # a user's attack, which the hash of its code identifies
+        return {**value, "function": value["function"].rpartition("/")[2]}
 
     entries = {str(key): _decisive(item) for key, item in value.items()}
     # The checkpoint interval affects the result only if the best checkpoint is selected instead of the last.

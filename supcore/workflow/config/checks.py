@@ -17,10 +17,11 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.utils.files.lookup import is_readable, is_readable_folder
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.options import check_names
+from supcore.workflow.checks.selection_leakage import reporting_split
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
-from supcore.workflow.planning.sup_sources import CONTROLS, GRADIENT_KEYS, Source, source_networks
+from supcore.workflow.planning.sup_sources import CONTROLS, WAYS, Source, source_networks, way_of
 
 
 def check_plan(plan: Plan) -> None:
@@ -224,11 +225,15 @@ def _check_names_of_source(plan: Plan, name: str, own_keys: Mapping[str, Any]) -
     key = f"sups.sources.{name}"
     if name in (*CONTROLS, CLEAN):
         raise SupError(f"config key {key}: this name is reserved for a control; choose another one")
+    way = WAYS[way_of(own_keys)]
+    for own_key, value in own_keys.items():
+        if own_key not in (way.key, *way.keys) and value not in (None, []):  # an empty value asks for nothing
+            raise SupError(f"config key {key}.{own_key}: has no effect on {way.words}; remove this key")
     if "pattern" in own_keys:
         _check_pattern(own_keys, key)
     networks = source_networks(name, own_keys)
     check_names(key, "network", networks, plan.networks)
-    needs_gradients = "released" not in own_keys and "stripes" not in own_keys
+    needs_gradients = way_of(own_keys) == "gradients"
     for network in networks:
         if needs_gradients and plan.target_only(network):
             raise SupError(
@@ -249,6 +254,8 @@ def _check_source(plan: Plan, name: str) -> None:
 
     if source.stripes:
         _check_stripes(source, plan.own_keys[name], key)
+    if source.function:
+        _check_unseen_pairs(plan, source, key)
     if source.released is not None:
         _check_released(plan, source, key)
         return
@@ -262,10 +269,7 @@ def _check_source(plan: Plan, name: str) -> None:
 
 
 def _check_pattern(own_keys: Mapping[str, Any], key: str) -> None:
-    """Reject keys that have no effect on a fixed pattern, and incomplete pattern parameters."""
-    for name in own_keys:
-        if name not in ("pattern", "sizes", "epsilons"):
-            raise SupError(f"config key {key}.{name}: a fixed pattern accepts only sizes and epsilons; remove this key")
+    """Reject incomplete pattern parameters."""
     if set(own_keys["pattern"]) not in ({"period"}, {"period", "offset"}, {"rows", "columns", "shift", "phase"}):
         raise SupError(f"config key {key}.pattern: specify period and offset, or rows, columns, shift and phase")
 
@@ -284,31 +288,25 @@ def _check_released(plan: Plan, source: Source, key: str) -> None:
     """Reject settings that do not apply to published SUPs."""
     if len(source.networks) > 1:
         raise SupError(f"config key {key}: released perturbations belong to one network; specify only that network")
-    if source.goal is not None:
-        raise SupError(f"config key {key}: released perturbations have no target disparity; remove the key target")
-    if source.takes_candidates:
-        raise SupError(f"config key {key}: released perturbations are used as they are; remove the key candidates")
-    if source.snapshots:
-        raise SupError(f"config key {key}: released perturbations have no snapshots; set snapshots: []")
     plan.registry.collection(str(source.released))  # raises if the name is not in the registry
 
 
 def _check_stripes(source: Source, own_keys: Mapping[str, Any], key: str) -> None:
-    """Reject source settings that a stripe search does not support or would ignore."""
-    for name in (*GRADIENT_KEYS, "candidates"):
-        if name in own_keys:
-            raise SupError(
-                f"config key {key}.{name}: applies only to gradient-based attacks, not to stripes; remove this key"
-            )
+    """Reject the sizes of a search for stripes that follow the scene."""
     if source.stripes in SCENE_BUDGETS and (own_keys.get("sizes", ["full"]) != ["full"] or own_keys.get("crop_size")):
         name = "crop_size" if own_keys.get("crop_size") else "sizes"
         raise SupError(f"config key {key}.{name}: stripes that follow the scene cover whole images; remove this key")
-    if source.released is not None:
-        raise SupError(f"config key {key}: released perturbations are used as they are; remove the key stripes")
-    if source.goal is not None:
-        raise SupError(f"config key {key}: stripes have no target disparity; remove the key target")
-    if source.snapshots:
-        raise SupError(f"config key {key}: a stripe search has no snapshots; set snapshots: []")
+
+
+def _check_unseen_pairs(plan: Plan, source: Source, key: str) -> None:
+    """Reject a user's attack that would receive reported pairs. Nothing restricts how it uses its validation pairs."""
+    for role, pairs in (("training", source.training), ("validation", source.validation)):
+        reported = reporting_split(plan, plan.evaluated, **pairs)
+        if reported:
+            raise SupError(
+                f"config key {key}.{role}: your attack would see pairs of the reported split {reported}; set this key "
+                "to other pairs"
+            )
 
 
 def _check_tiles(plan: Plan, key: str, sizes: Iterable[str]) -> None:

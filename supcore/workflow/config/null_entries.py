@@ -11,7 +11,7 @@ from typing import Any
 
 from supcore.errors import SupError
 from supcore.workflow.planning.recipes import SECTIONS, origins
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, named_sources, source_networks
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, WAYS, named_sources, source_networks, way_of
 
 _LOG = logging.getLogger(__name__)
 
@@ -158,9 +158,10 @@ def _remove_sources(config: dict[str, Any], removed: Removed) -> None:
             continue
         settings = config["sups"] | own_keys
         is_kept = unattacked.isdisjoint(source_networks(name, own_keys))
-        if is_kept and "released" not in own_keys:
+        read_keys = WAYS[way_of(own_keys)].keys
+        if is_kept and "training" in read_keys:
             is_kept = settings["training"]["dataset"] not in removed.datasets
-        if is_kept and "released" not in own_keys and "stripes" not in own_keys:
+        if is_kept and "validation" in read_keys:
             is_kept = _outlasts_validation(f"sups.sources.{name}", settings, removed)
         if not is_kept:
             del entries[name]

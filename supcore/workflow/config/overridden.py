@@ -12,7 +12,7 @@ from supcore.utils.files.package_files import SHIPPED, portable_path
 from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.null_entries import Keys
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, GRADIENT_KEYS, OWN_KEYS, STEP_SIZE_KEYS
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, OWN_KEYS, STEP_SIZE_KEYS, WAYS, way_of
 
 # Maps keys of `sups` to the more specific keys that override them for some epsilons or networks.
 _MORE_SPECIFIC = {
@@ -103,9 +103,9 @@ def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
                 yield ("sups", key), [("sups", specific)], extent
 
     for key in OWN_KEYS:
-        # Fixed patterns are not optimized, and a stripe search ignores the settings of gradient-based attacks.
-        unaffected = {"pattern", "stripes"} if key in GRADIENT_KEYS else {"pattern"}
-        sources = {name: entry for name, entry in sups["sources"].items() if unaffected.isdisjoint(entry)}
+        sources = {name: entry for name, entry in sups["sources"].items() if key in WAYS[way_of(entry)].keys}
+        if key in WAYS["pattern"].keys:  # a control does not make a common setting effective
+            sources = {name: entry for name, entry in sources.items() if "pattern" not in entry}
         if sources and all(entry.get(key, sups.get(key)) != sups.get(key) for entry in sources.values()):
             yield ("sups", key), [("sups", "sources", name, key) for name in sources], ""
 

@@ -17,7 +17,7 @@ from supcore.attack.options import RULES_WITHOUT_ALPHA
 from supcore.errors import SupError
 from supcore.utils.files.package_files import portable_path, shipped_file
 from supcore.utils.files.yaml_files import read_yaml
-from supcore.workflow.planning.sup_sources import STEP_SIZE_KEYS, default_step_rule
+from supcore.workflow.planning.sup_sources import STEP_SIZE_KEYS, WAYS, default_step_rule, way_of
 
 COMMAND_LINE = "--config"
 
@@ -155,7 +155,7 @@ def _follow_on_open_data(config: Mapping[str, Any], places: Places) -> None:
             sups["sources"].setdefault(name, {})
             own_sources.append(name)
     for name, source in sources_of(sups).items():
-        if name in own_sources and "released" not in source:
+        if name in own_sources and "training" in WAYS[way_of(source)].keys:
             source.setdefault("training", dict(overlay["sups"]["sources"]["anynet_middeval3"]["training"]))
 
 
@@ -163,7 +163,7 @@ def _scopes(sups: dict[str, Any]) -> dict[str, dict[str, Any]]:
     """Return the common settings and the settings of each gradient-based source, by their flattened key prefix."""
     scopes = {"": sups}
     for name, source in sources_of(sups).items():
-        if "stripes" not in source and "released" not in source:
+        if way_of(source) == "gradients":
             scopes[f"sources.{name}."] = source
     return scopes
 

@@ -15,7 +15,7 @@ from supcore.errors import SupError
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.weights import DEMO, DEMO_FOLDER, LazyRegistry, WeightsKind, named_weights
 from supcore.workflow.config.null_entries import Removed
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks, way_of
 
 _READING_KEYS = ("key", "prefix")
 
@@ -126,7 +126,7 @@ def _add_source(config: dict[str, Any], network: str) -> None:
         training = None
         for name, own_keys in sources.items():
             attacked = source_networks(name, own_keys)
-            if attacked == (network,) and "stripes" not in own_keys:
+            if attacked == (network,) and way_of(own_keys) in ("gradients", "release"):
                 return
             if len(attacked) == 1:
                 training = own_keys.get("training")

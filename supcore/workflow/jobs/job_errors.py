@@ -21,6 +21,7 @@ FULL_GPU = "the GPU is out of memory"
 _GPU_SETTINGS = {
     "train_sup": "sups.batch or image_size",
     "search_stripes": "image_size",
+    "own_attack": "the batch of your attack or image_size",
     "train_stereo": "batch or crop_size of the network's recipe in training",
     "finetune_stereo": "batch or crop_size of the network's recipe in finetuning",
     "evaluate_clean": "evaluation.batch or image_size",

@@ -13,7 +13,7 @@ import yaml
 
 from supcore.errors import NoGradientError, SupError
 from supcore.utils.files import read_json, write_json, write_text
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks, way_of
 
 # The subfolder of <results> in which jobs report networks without gradients.
 _NOTES = ".no_gradients"
@@ -37,7 +37,7 @@ def explain_and_note(snakemake: Any, error: NoGradientError) -> str:
         (network,) = networks
         note = {"networks": [network], "sources": []}
         for name, own_keys in config["sups"]["sources"].items():
-            needs_gradients = own_keys.keys().isdisjoint({"stripes", "released"})
+            needs_gradients = way_of(own_keys) == "gradients"
             if name != EACH_NETWORK and needs_gradients and network in source_networks(name, own_keys):
                 note["sources"].append(name)
         note["error"] = (

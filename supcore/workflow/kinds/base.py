@@ -61,8 +61,8 @@ class StereoKind(Kind):
         if len(result.followed) == len(networks) == 1:
             clean = read_record(Path(result.followed[0]).with_suffix(".json"))
             hashes = dict(clean.opened) if clean else {}
-        for network in networks:
-            for file, digest in opened_files(network["architecture"]).items():
+        for name in [*(network["architecture"] for network in networks), *_own_attack(result)]:
+            for file, digest in opened_files(name).items():
                 hashes[_portable(file, result)] = digest
         return hashes
 
@@ -75,6 +75,8 @@ class StereoKind(Kind):
     def reworded(self, result: Result, change: Change) -> Change:
         if not change.setting.endswith(".code"):
             return change
+        if change.setting == "attack.code":
+            return replace(change, words=f"the code of {', '.join(_own_attack(result))}")
         names = [network["architecture"] for network in networks_of(result) if "code" in network]
         return replace(change, words=f"the code of {', '.join(names)}")
 
@@ -92,6 +94,14 @@ def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
         source = source_of(architecture.name) if architecture.runs_user_code else None
         if source is not None:
             yield f"<network {number}>/", source.absolute().parent
+    for source in filter(None, map(source_of, _own_attack(result))):
+        yield "<attack>/", source.absolute().parent
+
+
+def _own_attack(result: Result) -> list[str]:
+    """Return the import path of the user's attack that a job runs, as a list with at most one item."""
+    attack = result.params.get("attack")
+    return [attack["function"]] if isinstance(attack, dict) and attack.keys() >= {"function", "code"} else []
 
 
 def read_weights(file: Path, original: str, hash_cache: HashCache) -> str:

@@ -33,6 +33,8 @@ def _maker(plan: Plan, sup: Row) -> str:
     source = plan.source(sup["source"])
     if source.released:
         return f"released by {source.released}"
+    if source.function:
+        return str(source.function["function"])
     if source.pattern:
         return "a fixed pattern"
     if source.stripes == "quick":

@@ -32,7 +32,7 @@ def _is_offered(plan: Plan, other: Source, source: Source) -> bool:
     if not _awaited_takers(plan, other) <= _awaited_takers(plan, source):
         return False
     splits = [other.training] if other.sees_pairs else []
-    if other.made_by == "gradients":
+    if other.made_by in ("gradients", "function"):
         splits.append(other.validation)
     further_splits = [split for split in splits if split not in (source.training, source.validation)]
     return not any(reporting_split(plan, plan.evaluated, **split) for split in further_splits)

@@ -131,7 +131,7 @@ class Duration:
         """Estimate the compute time of one job, in single-core seconds."""
         if rule in ("train_sup", "search_stripes"):
             return self._sup(wildcards)
-        if rule in ("train_stereo", "finetune_stereo", "benchmark_network"):
+        if rule in ("train_stereo", "finetune_stereo", "benchmark_network", "own_attack"):
             raise UnknownTimeError
         if rule not in ("evaluate_clean", "evaluate_perturbed", "evaluate_study"):
             return 0

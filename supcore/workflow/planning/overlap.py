@@ -8,6 +8,7 @@ from supcore.workflow.planning.recipes import ancestry, lineage, origins
 # The label of training pairs in the overlap table if `evaluation.held_out` is set. SUPs are then not evaluated on the
 # split that they were optimized on.
 FOR_OTHER_SPLITS = "optimizing SUPs for other splits"
+OWN_ATTACKS = "running your own attacks"  # they must never see a reported pair
 
 
 def used_pairs(plan: Plan) -> dict[str, str]:
@@ -17,7 +18,9 @@ def used_pairs(plan: Plan) -> dict[str, str]:
     uses = []
     for name in plan.sources:
         source = plan.source(name)
-        if source.sees_pairs:
+        if source.function:
+            uses += [(OWN_ATTACKS, source.training), (OWN_ATTACKS, source.validation)]
+        elif source.sees_pairs:
             uses.append((optimizing, source.training))
         if source.made_by == "gradients" and (source.selection == "best" or source.second_start):
             uses.append(("selecting SUPs", source.validation))

@@ -289,7 +289,7 @@ def _untargeted_sources(plan: Plan) -> dict[str, str]:
     source_of: dict[str, str] = {}
     for name in named_after_networks + others:
         source = plan.source(name)
-        if len(source.networks) == 1 and source.goal is None and not source.stripes:
+        if len(source.networks) == 1 and source.goal is None and source.made_by in ("gradients", "release"):
             source_of.setdefault(source.networks[0], name)
     return {source: network for network, source in source_of.items()}
 

@@ -26,6 +26,7 @@ from supcore.networks.spec.resolution import resolve
 from supcore.networks.spec.weights import LazyRegistry, configured_weights
 from supcore.utils.files.package_files import SHIPPED, resolve_path, shipped_file
 from supcore.workflow.planning.configured_files import declared_contents, file_content, onnx_content, saved_options
+from supcore.workflow.planning.own_attacks import own_attack
 from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
 from supcore.workflow.planning.stand_ins import stand_ins
 from supcore.workflow.planning.sup_sources import (
@@ -424,6 +425,7 @@ class Plan:
                 transfer=own_keys.get("transfer", True),
                 pattern=own_keys.get("pattern"),
                 takes_candidates=own_keys.get("candidates", False),
+                function=own_attack(name, own_keys) if "attack" in own_keys else None,
             )
         return sources
 

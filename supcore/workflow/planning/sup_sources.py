@@ -32,9 +32,6 @@ from supcore.evaluation.sup_names import SupName, epsilon_text
 
 CONTROLS = (NOISE,)  # names that appear in place of a SUP source in tables and paths
 
-# The methods by which a source can obtain its SUPs.
-WAYS = ("gradients", "stripes", "release", "pattern")
-
 # An entry of `sups.sources` whose name has this prefix expands to one source per network.
 EACH_NETWORK = "each_network"
 
@@ -76,6 +73,37 @@ STEP_SIZE_KEYS = ("network_alpha", "epsilon_alpha", "alpha_of_epsilon", "alpha")
 PUBLISHED_ALPHA = 1e-4
 
 
+@dataclass(frozen=True)
+class Way:
+    """A method by which a source obtains its SUPs.
+
+    Attributes:
+        key: the key of a source that selects the method; empty for the default.
+        words: how messages call the method.
+        keys: the other keys that the method reads. A source must not set any other.
+    """
+
+    key: str
+    words: str
+    keys: tuple[str, ...]
+
+
+_GRID = ("sizes", "epsilons")
+_ON_PAIRS = (*_GRID, "network", "transfer", "training", "seeds", "epsilon_seeds", "precision")
+WAYS = {
+    "pattern": Way("pattern", "a fixed pattern", _GRID),
+    "release": Way("released", "released perturbations", (*_GRID, "network", "networks", "transfer")),
+    "function": Way("attack", "your own attack", (*_ON_PAIRS, "validation", "options", "files")),
+    "stripes": Way("stripes", "a stripe search", (*_ON_PAIRS, "networks", "crop_size")),
+    "gradients": Way("", "our optimizers", (*_ON_PAIRS, *OWN_KEYS, "networks", "target", "candidates")),
+}
+
+
+def way_of(own_keys: Mapping[str, Any]) -> str:
+    """Return the name in :data:`WAYS` of the method that the keys of a source select."""
+    return next((name for name, way in WAYS.items() if way.key in own_keys), "gradients")
+
+
 def default_step_rule(has_step_size: bool) -> StepRule:
     """Return the optimizer of a source that selects none: the paper's if a step size is set."""
     return "clip" if has_step_size else "multistart"
@@ -87,31 +115,27 @@ def named_sources(
 ) -> dict[str, Mapping[str, Any]]:
     """Return the entries of ``sups.sources`` by name, with ``each_network`` expanded to one entry per network.
 
-    Likewise, ``each_network_stripes`` expands to ``psmnet_stripes`` and so on. Explicit entries take precedence.
+    Likewise, ``each_network_stripes`` expands to ``psmnet_stripes`` and so on. A user's attack ``ours`` that names no
+    network expands to ``psmnet_ours`` and so on, unless ``ours`` is a network. Explicit entries take precedence.
 
     Args:
         entries: the value of ``sups.sources``.
         networks_of: maps the settings of an ``each_network`` entry to the network names that it expands to.
     """
     sources: dict[str, Mapping[str, Any]] = {}
+    explicit = {}
     for name, own_keys in entries.items():
-        if not _stands_for_each(name, own_keys):
+        names_networks = "network" in own_keys or "networks" in own_keys or "pattern" in own_keys
+        if name == EACH_NETWORK or (name.startswith(EACH_NETWORK) and not names_networks):
+            ending = name.removeprefix(EACH_NETWORK)
+        elif "attack" in own_keys and not names_networks and name not in networks_of(own_keys):
+            ending = f"_{name}"
+        else:
+            explicit[name] = own_keys
             continue
         for network in networks_of(own_keys):
-            name_of_source = name.replace(EACH_NETWORK, network, 1)
-            sources[name_of_source] = {"network": network, **own_keys}
-
-    # Explicit entries are added last, so that they override the expanded entries.
-    for name, own_keys in entries.items():
-        if not _stands_for_each(name, own_keys):
-            sources[name] = own_keys
-    return sources
-
-
-def _stands_for_each(name: str, own_keys: Mapping[str, Any]) -> bool:
-    """Return whether an entry expands to one source per network. An entry that lists its networks does not."""
-    names_networks = "network" in own_keys or "networks" in own_keys or "pattern" in own_keys
-    return name == EACH_NETWORK or (name.startswith(EACH_NETWORK) and not names_networks)
+            sources[f"{network}{ending}"] = {"network": network, **own_keys}
+    return sources | explicit
 
 
 def source_networks(name: str, own_keys: Mapping[str, Any]) -> tuple[str, ...]:
@@ -147,8 +171,10 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
     if "seeds" in own_keys:
         settings.pop("epsilon_seeds", None)
 
-    if "stripes" in own_keys:  # a stripe search has no snapshots
+    if way_of(own_keys) != "gradients":
         settings.pop("snapshots", None)
+    if way_of(own_keys) == "function":  # it receives whole pairs
+        settings.pop("crop_size", None)
 
     for key in OWN_KEYS:
         if key in own_keys:
@@ -164,7 +190,7 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
 # ---- the SUPs of a source --------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Source:
-    """A source of SUPs, which are optimized by gradients, found by a stripe search, downloaded, or fixed patterns.
+    """A source of SUPs, which obtains them in one of the :data:`WAYS`.
 
     Attributes:
         name: the name used in tables and paths.
@@ -179,6 +205,7 @@ class Source:
         goal: the disparity shift or scale of a targeted attack; None for an untargeted attack.
         pattern: the parameters of a fixed stripe pattern (see :mod:`supcore.attack.stripe.plain_stripes`), or None.
         takes_candidates: whether SUPs that converge also start from those of other sources, see ``candidates.py``.
+        function: a user's attack, or None: its import path ``function``, its ``options``, and hashes of its files.
     """
 
     name: str
@@ -192,6 +219,7 @@ class Source:
     transfer: bool = True
     pattern: Mapping[str, float] | None = None
     takes_candidates: bool = False
+    function: Mapping[str, Any] | None = None
 
     @property
     def made_by(self) -> str:
@@ -200,12 +228,14 @@ class Source:
             return "release"
         if self.pattern:
             return "pattern"
+        if self.function:
+            return "function"
         return "stripes" if self.stripes else "gradients"
 
     @property
     def sees_pairs(self) -> bool:
         """Whether the workflow computes the source's SUPs from training pairs."""
-        return self.made_by in ("gradients", "stripes")
+        return self.made_by in ("gradients", "stripes", "function")
 
     def _is_tall(self, size: str) -> bool:
         """Return whether the rows of the source's SUPs of this size correspond to the rows of the training images."""
@@ -261,8 +291,10 @@ class Source:
         Do not change the key order: Snakemake compares the options as text, and recomputes SUPs if the text differs.
 
         For a stripe search, the result contains the number of predictions and the crop size instead. For a fixed
-        pattern, it contains only the pattern's parameters.
+        pattern, it contains only the pattern's parameters, and for a user's attack, :attr:`function`.
         """
+        if self.function:
+            return dict(self.function)
         if self.pattern:
             return dict(sorted(self.pattern.items()))
         options: dict[str, Any] = {"stripes": self.stripes}
@@ -349,7 +381,7 @@ class Source:
 
         With ``further_steps``, the SUPs of the first epsilon start from zero, and initialize those of other epsilons.
         """
-        if self.settings.get("further_steps") is None or self.made_by in ("stripes", "pattern"):
+        if self.settings.get("further_steps") is None or self.made_by in ("stripes", "pattern", "function"):
             return None
         first = epsilon_text(self.settings["epsilons"][0])
         if epsilon_text(epsilon) == first:
@@ -387,8 +419,6 @@ class Source:
     @property
     def snapshots(self) -> list[int]:
         """The steps after which a snapshot of the tiles is saved, in addition to the final tiles."""
-        if self.pattern:
-            return []
         return list(self.settings.get("snapshots", []))
 
     @property

@@ -18,6 +18,7 @@ DEMO = yaml.safe_load((REPOSITORY / "config/config.yaml").read_text())
 WEIGHTS = "networks.psmnet.weights.demo"
 TARGETS_ONLY = {name: network | {"target_only": True} for name, network in CONFIG["networks"].items()}
 THEIRS = {"released": "authors"}
+OURS = {"attack": "examples.own_attack:optimize"}
 UNTRAINED = {"weights": {"fixed": {"untrained": True}}}
 STUDIES_ONLY = {"split": "test", "weights": ["trained"], "studies_only": True}
 OPTIONS = "config key networks.psmnet.options"
@@ -101,21 +102,26 @@ WRONG_VALUES = [
     ),
     ("sups.epsilon_alpha", {"small": 0.1}, ": 'small' is not of type 'number'"),
     ("sups.epsilon_alpha", {2: 0.1}, ": 2 is greater than the maximum of 1; correct this key"),
-    ("sups.sources", {"psmnet": THEIRS | {"snapshots": [1]}}, ".psmnet: … no snapshots; set snapshots: []"),
-    ("sups.sources", {"psmnet": THEIRS | {"stripes": 9}}, ".psmnet: … as they are; remove the key stripes"),
-    ("sups.sources", {"psmnet": {"stripes": 9, "target": {"shift": 5}}}, ".psmnet: stripes have no target disparity; "),
+    ("sups.sources", {"psmnet": THEIRS | {"snapshots": [1]}}, ".psmnet.snapshots: has no effect on released"),
+    ("sups.sources", {"psmnet": THEIRS | {"stripes": 9}}, ".psmnet.stripes: has no effect on released"),
+    ("sups.sources", {"psmnet": THEIRS | {"seeds": [0, 1]}}, ".psmnet.seeds: has no effect on released"),
+    ("sups.sources", {"psmnet": {"options": {"steps": 1}}}, ".psmnet.options: has no effect on our optimizers; "),
+    ("sups.sources", {"psmnet": OURS | {"steps": 1}}, ".psmnet.steps: has no effect on your own attack; remove"),
+    ("sups.sources", {"psmnet": {"attack": "optimize"}}, ".psmnet.attack: is 'optimize'; specify a function as"),
+    ("sups.sources", {"psmnet": {"attack": "absent.py:f"}}, ".psmnet.attack: absent.py is not a Python file; "),
+    ("sups.sources", {"psmnet": {"stripes": 9, "target": {"shift": 5}}}, ".psmnet.target: has no effect on a stripe"),
     (
         "sups.sources",
         {"lines": {"pattern": {"period": 8}, "network": "wide"}},
-        ".lines.network: a fixed pattern accepts",
+        ".lines.network: has no effect on a fixed pattern",
     ),
     ("sups.sources", {"lines": {"pattern": {"period": 8, "rows": 1}}}, ".lines.pattern: specify period and offset"),
-    ("sups.sources", {"psmnet": {"stripes": 9, "steps": 5}}, ".psmnet.steps: … not to stripes; remove this key"),
-    ("sups.sources", {"psmnet": {"stripes": 9, "snapshots": [1]}}, ".psmnet: … has no snapshots; set snapshots: []"),
+    ("sups.sources", {"psmnet": {"stripes": 9, "steps": 5}}, ".psmnet.steps: has no effect on a stripe search; remove"),
+    ("sups.sources", {"psmnet": {"stripes": 9, "snapshots": [1]}}, ".psmnet.snapshots: has no effect on a stripe"),
     (
         "sups.sources",
         {"psmnet": THEIRS | {"target": {"shift": 5}}},
-        ".psmnet: … no target disparity; remove",
+        ".psmnet.target: has no effect on released perturbations; remove",
     ),
     ("networks.wide.architecture", False, ": YAML reads it as False; put the text in quotes"),
     ("datasets.kitti.splits.test", date(2018, 7, 9), ": YAML reads it as 2018-07-09; put the text in quotes"),
