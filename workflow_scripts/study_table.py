@@ -6,7 +6,8 @@ from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.display_names import print_run
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
-from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
+from supcore.reporting.tabular.printed_protocol import with_protocol
+from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import make_study
 from supcore.studies.protocol.recorded import recorded_facts, settings_of_table
 from supcore.studies.ranking import Ranking
@@ -76,7 +77,7 @@ with job(snakemake) as running:
 
     # Build the printed tables, one for each attack or dataset.
     matrices = []
-    protocol = ""
+    protocol = None
     if len(table):
         shown = study.shown(table, other_tables, published)
         matrices = list(study.all_matrices(shown))

@@ -253,7 +253,6 @@ class Optimizer:
     """What the commands, the workflow and the tables need to know about a SUP optimizer.
 
     Attributes:
-        words: the name of the optimizer in the protocol of a table.
         uses_alpha: whether the optimizer has a step size.
         steps: the default number of steps; None selects one pass over the training pairs.
         selects_on_validation: whether the optimizer always keeps the SUP that is strongest on the validation pairs. The
@@ -261,17 +260,14 @@ class Optimizer:
         rounds: divides a budget of steps among several initializations, see :func:`multistart_rounds`. None means that
             there is one initialization.
         batches: returns the number of distinct batches for a budget of steps. None means one batch per step.
-        explanation: a sentence for the protocol, if the budget allows several initializations.
         entry_point: how to run an optimizer that is not a step rule of :class:`~supcore.attack.UniversalAttack`.
     """
 
-    words: str
     uses_alpha: bool = True
     steps: int | None = None
     selects_on_validation: bool = False
     rounds: Callable[[int], dict[str, tuple[int, int]]] | None = None
     batches: Callable[[int], int] | None = None
-    explanation: str = ""
     entry_point: str = ""
 
     def schedule(self, steps: int) -> list[tuple[int, int]]:
@@ -284,19 +280,14 @@ class Optimizer:
 
 
 OPTIMIZERS: dict[str, Optimizer] = {
-    "spectral": Optimizer("spectral", uses_alpha=False),
-    "clip": Optimizer("clipped-gradient"),
+    "spectral": Optimizer(uses_alpha=False),
+    "clip": Optimizer(),
     "multistart": Optimizer(
-        "multistart",
         uses_alpha=False,
         steps=MULTISTART_STEPS,
         selects_on_validation=True,
         rounds=multistart_rounds,
         batches=multistart_batches,
-        explanation=(
-            "The multistart optimizer divides its steps among several initializations, most of which are restricted "
-            "to a band of frequencies, and refines the strongest of them."
-        ),
         entry_point="needs validation pairs; use supcore.make_sup",
     ),
 }
@@ -307,7 +298,7 @@ RULES_WITHOUT_ALPHA = tuple(name for name, optimizer in OPTIMIZERS.items() if no
 
 def optimizer_named(step_rule: str) -> Optimizer:
     """Return the record of an optimizer, also of a removed one, whose finished SUPs are still reused and described."""
-    return OPTIMIZERS.get(step_rule) or Optimizer(step_rule.replace("_", "-"), uses_alpha=step_rule != "two_stage")
+    return OPTIMIZERS.get(step_rule) or Optimizer(uses_alpha=step_rule != "two_stage")
 
 
 # The number of pairs on which stripe patterns are evaluated. More pairs would leave time for fewer patterns.

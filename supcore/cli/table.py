@@ -88,7 +88,8 @@ def print_tables(
     from supcore.evaluation.columns import CLEAN, NOISE
     from supcore.evaluation.display_names import print_names
     from supcore.reporting.tabular.latex_tables import to_latex
-    from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
+    from supcore.reporting.tabular.printed_protocol import with_protocol
+    from supcore.reporting.tabular.printed_tables import document, to_markdown
     from supcore.reporting.tabular.selection import only_named
     from supcore.utils.files import write_text
 
@@ -122,7 +123,7 @@ def print_tables(
         )
 
     # A paper needs the protocol description only once, so omit it when tables are selected by label.
-    protocol = study._protocol(rows) if label is None else ""
+    protocol = study._protocol(rows) if label is None else None
     if output and output.suffix == ".md":
         text = with_protocol(document(matrices, to_markdown), protocol)
     else:

@@ -1,4 +1,4 @@
-"""Build the sentences of table captions and notes. ``protocol/`` writes the paragraph on the evaluation protocol."""
+"""Build the sentences of table captions and notes. ``protocol/`` states the evaluation protocol."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ else:
     pd = LazyModule("pandas")
 
 
-_MODES = {"as_published": "as in", "corrected": "without the known errors of"}
+MODES = {"as_published": "as in", "corrected": "without the known errors of"}
 # The wording for each value of the entry `start` in a SUP's header. The value is "unknown" if the file is missing.
 _STARTS = {
     "stripes": "Plain stripes, found without gradients, were kept as the SUP of {}.",
@@ -46,7 +46,7 @@ def mode_in_words(settings: Mapping[str, Any], shown: Collection[str] | None = N
     if not networks:
         return ""
     subject = f"{listed(map(display_name, ordered(networks)))} {'run' if len(networks) > 1 else 'runs'}"
-    return f"{subject} {_MODES[settings['mode']]} the original code of Berger et al. (CVPR 2022)."
+    return f"{subject} {MODES[settings['mode']]} the original code of Berger et al. (CVPR 2022)."
 
 
 def tile_sides(size: str, rows: pd.DataFrame, settings: Mapping[str, Any]) -> str:

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from supcore.reporting.leaderboards.row import BenchmarkResult
+    from supcore.reporting.tabular.printed_protocol import Protocol
     from supcore.workflow.planning.plan import Plan
 else:
     pd = LazyModule("pandas")
@@ -95,7 +96,7 @@ class Ranking(DerivedStudy):
             first_of_dataset.setdefault(dataset, matrix)
         return list(first_of_dataset.values())
 
-    def _protocol(self, shown: pd.DataFrame) -> str:
+    def _protocol(self, shown: pd.DataFrame) -> Protocol | None:
         return self._transfer._protocol(shown)
 
     @property
@@ -157,12 +158,12 @@ class Ranking(DerivedStudy):
         return f"The white-box attacks took {'; '.join(parts)}." if parts else ""
 
     def _objective(self, table: pd.DataFrame) -> str:
-        """State what the SUPs of a transfer table maximize. Return "" if any of them is precomputed or targeted."""
+        """State what the SUPs of a transfer table maximize. Return "" if any of them has an unknown or other goal."""
         objectives = set()
         for source, method in self.settings.get("methods", {}).items():
             if source not in set(table["source"]):
                 continue
-            if method.get("made_by") == "release":
+            if method.get("made_by") in ("release", "function"):
                 return ""
             if "step_rule" not in method:  # stripes or a fixed pattern
                 continue

@@ -39,6 +39,7 @@ from supcore.reporting.reproduction.claims import printed_claims
 from supcore.utils.files import read_json
 
 if TYPE_CHECKING:  # the terminal summary does not need Matplotlib, which takes a second to import
+    from supcore.reporting.tabular.printed_protocol import Protocol
     from supcore.reporting.tabular.printed_tables import Matrix
     from supcore.reporting.tabular.selection import Scene
 
@@ -232,7 +233,7 @@ def landing_page(
     matrices: Sequence[Matrix] = (),
     tolerances: Sequence[Matrix] = (),
     rig_figures: Sequence[str | Path] = (),
-    protocol: str = "",
+    protocol: Protocol | None = None,
     caveat: str = "",
     is_optimized: bool = False,
     **facts: Any,
@@ -258,7 +259,7 @@ def landing_page(
         matrices: the transfer table of each dataset.
         tolerances: the table of tolerated rig faults on each dataset.
         rig_figures: PNG files of the errors under rig faults.
-        protocol: a paragraph that describes how the errors were measured.
+        protocol: how the errors were measured.
         caveat: a warning about the weights, for the top of the page.
         is_optimized: whether any SUP of the run is optimized with gradients, and thus can have a convergence curve.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;

@@ -5,7 +5,6 @@ The values of one column become rows, and those of another become columns. Markd
 """
 
 import re
-import zlib
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Literal
@@ -15,7 +14,7 @@ import pandas as pd
 
 from supcore.evaluation.display_names import SORT_KEYS, attacked_by, display_name, miniature_of, ordered
 from supcore.evaluation.metric_registry import METRICS, metric_label
-from supcore.reporting.tabular.escaping import latex_text, markdown_text
+from supcore.reporting.tabular.escaping import markdown_text
 from supcore.reporting.tabular.rows import Row, printed_rows
 from supcore.reporting.tabular.selection import is_attack
 
@@ -269,19 +268,9 @@ def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
     return "\n\n".join(texts) + "\n"
 
 
-def with_protocol(tables: str, protocol: str) -> str:
-    """Append the protocol, a paragraph of plain text, to a :func:`document` in LaTeX or Markdown."""
-    if not protocol or not tables.strip():
-        return tables
-    if not re.search(_FLOAT, tables):
-        return f"{tables}\n## Protocol\n\n{markdown_text(protocol)}\n"
-
-    # Several files of one run end with this paragraph. A paper that includes more than one prints it only once.
-    seen = f"\\csname supcore@protocol@{zlib.crc32(protocol.encode()):x}\\endcsname"
-    return (
-        f"{tables}\n\\expandafter\\ifx{seen}\\relax\\expandafter\\gdef{seen}{{}}%\n"
-        f"\\paragraph{{Protocol.}}\n{latex_text(protocol)}\n\\fi\n"
-    )
+def is_latex(tables: str) -> bool:
+    """Return whether a :func:`document` is written in LaTeX."""
+    return bool(re.search(_FLOAT, tables))
 
 
 def distinct(shown: pd.DataFrame, column: str) -> list[str]:

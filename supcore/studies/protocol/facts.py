@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from supcore.attack.options import MOST_FURTHER_STEPS, MULTISTART_STEPS, QUICK_PREDICTIONS, SCENE_BUDGETS
+from supcore.attack.options import SCENE_BUDGETS
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.networks.registry import NETWORKS
@@ -152,17 +152,14 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     """Describe how the SUPs of a source are made.
 
     Returns:
-        A mapping with ``made_by``, the ``weights`` folder, and the ``method`` as a phrase. For SUPs generated in this
-        run, it also describes the training ``dataset``, ``frames``, ``size`` and ``crops``, and ``tested`` lists the
-        evaluated datasets whose test frames are known to overlap the training frames. For gradient-based SUPs, it also
-        describes how the result is selected, and ``converges`` lists the epsilons whose SUPs are continued.
+        A mapping with ``made_by`` and the ``weights`` folder. For SUPs generated in this run, it also describes the
+        training ``dataset``, ``frames``, ``size`` and ``crops``, and ``tested`` lists the evaluated datasets whose test
+        frames are known to overlap the training frames. For gradient-based SUPs, ``converges`` lists the epsilons whose
+        SUPs are continued.
     """
     facts: dict[str, Any] = {"made_by": source.made_by, "weights": source.folder}
-    if source.made_by == "release":
-        return facts | {"method": "precomputed, and not optimized in this run"}
-    if source.pattern:
-        period = source.pattern.get("period")
-        return facts | {"method": f"fixed pattern with a period of {period:g} pixels" if period else "fixed pattern"}
+    if not source.sees_pairs:
+        return facts
 
     pairs = source.training
     facts["dataset"] = pairs["dataset"]
@@ -173,26 +170,16 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["crops"] = _describe_crops(source, plan.image_size(pairs["dataset"]))
     facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
     if source.made_by == "stripes":
-        if source.stripes == "quick":
-            return facts | {"method": f"a search among plain stripes with about {QUICK_PREDICTIONS} predictions"}
-        if source.stripes in SCENE_BUDGETS:
-            search = f"a search with at most {SCENE_BUDGETS[source.stripes]} predictions"
-            return facts | {"method": search, "is_scene": True}
-        return facts | {"method": f"a search with {source.stripes} predictions"}
+        return facts | {"is_scene": source.stripes in SCENE_BUDGETS}
 
-    pairs = source.validation
-    facts["method"] = _describe_optimization(source)
-    facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
-    facts["step_rule"] = source.attack["step_rule"]
-    if source._optimizer.rounds:
-        facts["starts"], _ = source._optimizer.schedule(source.attack.get("steps") or MULTISTART_STEPS)[0]
-    facts["converges"] = [float(epsilon) for epsilon in source.settings["epsilons"] if source.converges(epsilon)]
-    if source.continued_steps != MOST_FURTHER_STEPS:
-        facts["continued_steps"] = source.continued_steps
-    if source.takes_candidates and facts["converges"]:
-        facts["candidates"] = True
-    facts["selection"] = source.selection
-    facts["second_start"] = source.second_start
+    facts["validation"] = {
+        "dataset": source.validation["dataset"],
+        "frames": frames_in_words(plan, **source.validation),
+    }
+    if source.made_by == "gradients":
+        facts["step_rule"] = source.attack["step_rule"]
+        facts["converges"] = [float(epsilon) for epsilon in source.settings["epsilons"] if source.converges(epsilon)]
+        facts["second_start"] = source.second_start
     return facts
 
 
@@ -210,24 +197,6 @@ def _describe_crops(source: Source, image_size: list[int]) -> str:
     if list(crops) == [(height, width)]:
         return ""
     return crops[min(crops)] if len(crops) == 1 else f"{crops[min(crops)]} (enlarged to contain larger SUPs)"
-
-
-def _describe_optimization(source: Source) -> str:
-    """Describe the optimizer and the steps of a gradient-based source."""
-    first_epsilon, *other_epsilons = source.settings["epsilons"]
-    options = source.options(first_epsilon)
-    steps = options.get("steps") or source._optimizer.steps
-    text = "one epoch" if steps is None else f"{steps} step{'s' if steps > 1 else ''}"
-    if source._optimizer.rounds:
-        text = f"a total of {text}"
-    text += f" of the {source._optimizer.words} optimizer"
-    if "batch" in options:
-        text += f" with batch size {options['batch']}"
-    if source.goal:
-        text += " toward a target disparity"
-    if other_epsilons and source.settings.get("further_steps") is not None:
-        text += f" at ε = {first_epsilon:g}, followed by {source.settings['further_steps']} more for each other ε"
-    return text
 
 
 def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:

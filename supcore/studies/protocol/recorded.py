@@ -13,11 +13,12 @@ from typing import Any
 import pandas as pd
 from safetensors import SafetensorError, safe_open
 
-import supcore
+from supcore.attack.options import DECIDED_ERROR
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.utils.files import read_json
 
 _UNREADABLE = (OSError, ValueError, TypeError, KeyError, AttributeError, SafetensorError)
+_ENDS = {"converged": "converged", "decided": f"D1 above {DECIDED_ERROR:g} %", "growing": "still growing at the limit"}
 
 
 def recorded_facts(
@@ -32,22 +33,24 @@ def recorded_facts(
         folders: the folders that may contain ``sups/``, in order of precedence.
 
     Returns:
-        A mapping with six entries. ``version`` is the version of supcore.
-        ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
-        of each network, as far as they are recorded. ``precisions`` maps each precision other than float32 to the
-        sources that use it. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
+        A mapping. ``evaluations`` lists, by dataset and network, with what each evaluation was computed. ``sups``
+        lists the source, size and epsilon of each SUP, followed by how it was made. ``networks`` contains the fixed
+        input ``size`` and ``is_gray`` of each network, as far as they are recorded. ``starts`` lists the SUPs with two
+        initializations, each with the ``start`` that was kept.
         ``growing`` lists the source, size, epsilon and seed of each SUP that had not converged at its limit.
         ``efforts`` lists the same four values for each SUP of ``multistart``, followed by its ``effort``.
     """
     networks: dict[str, dict[str, Any]] = {}
+    evaluations: dict[str, dict[str, list[dict[str, str]]]] = {}
     for file in map(Path, records):
         with suppress(*_UNREADABLE):
             provenance = read_json(file.with_suffix(".json"))
             facts = networks.setdefault(file.parents[1].name, {})
             facts |= provenance["settings"].get("network_input", {})
-            facts["precision"] = provenance["device"].get("reported_precision") or provenance["device"]["precision"]
+            of_network = evaluations.setdefault(file.parents[2].name, {}).setdefault(file.parents[1].name, [])
+            of_network.append(_computed(provenance, "reported_precision"))
 
-    precisions: dict[str, set[str]] = {}
+    made = []
     starts = []
     growing = []
     efforts = []
@@ -61,8 +64,7 @@ def recorded_facts(
             provenance = read_json(file.with_suffix(".json"))
             if provenance.get("settings", {}).get("convergence") == "growing":
                 growing.append([source, size, epsilon, int(seed)])
-            precision = provenance["device"].get("search_precision") or provenance["device"]["precision"]
-            precisions.setdefault(precision, set()).add(source)
+            made.append([source, size, epsilon, _made(provenance, file)])
         if methods[source].get("step_rule") == "multistart":
             with suppress(*_UNREADABLE):
                 efforts.append([source, size, epsilon, int(seed), _effort(file)])
@@ -71,15 +73,62 @@ def recorded_facts(
                 {"source": source, "size": size, "epsilon": epsilon, "seed": int(seed), "start": _start(file)}
             )
 
-    precisions.pop("float32", None)
     return {
         "networks": networks,
-        "precisions": {precision: sorted(sources) for precision, sources in precisions.items()},
+        "evaluations": evaluations,
+        "sups": made,
         "starts": starts,
         "growing": growing,
         "efforts": efforts,
-        "version": supcore.__version__,
     }
+
+
+def _computed(provenance: Mapping[str, Any], precision: str) -> dict[str, str]:
+    """Return the precision, the device and the release of a result. ``precision`` names the entry that overrides."""
+    device = provenance.get("device") or {}
+    return {
+        "precision": device.get(precision) or device.get("precision", ""),
+        "device": device.get("gpu") or device.get("type", "").upper(),
+        "supcore": provenance.get("versions", {}).get("supcore", ""),
+    }
+
+
+def _made(provenance: Mapping[str, Any], sup: Path) -> dict[str, Any]:
+    """Return the ``method`` of a SUP, its ``steps``, their ``end``, and whether validation pairs could select it."""
+    settings = provenance["settings"]
+    attack = settings["params"].get("attack", {})
+    facts: dict[str, Any] = _computed(provenance, "search_precision")
+    if "pattern" in settings["params"]:
+        return {"method": f"fixed stripes ({_entries(settings['params']['pattern'])})"}
+    if not attack:
+        return {"method": "precomputed"}
+    if "function" in attack:
+        return facts | {"method": f"{Path(attack['function']).name}({_entries(attack['options'])})", "selects": True}
+
+    with suppress(*_UNREADABLE):
+        facts["steps"] = settings.get("effort", {}).get("steps") or int(_history(sup)["step"].max())
+    if "stripes" in attack:
+        return facts | {"method": f"stripe search ({attack['stripes']}), whose steps are predictions"}
+
+    shown = {key: attack[key] for key in ("alpha", "batch", "target", "second_start") if attack.get(key)}
+    shown |= {key: value for key, value in settings.get("effort", {}).items() if key != "steps"}
+    for name in ("start", "candidates"):
+        if any(key.startswith(name) for key in provenance.get("inputs", ())):
+            shown[name] = "other SUPs of the run"
+    return facts | {
+        "method": f"{attack.get('step_rule', 'clip')} ({_entries(shown)})",
+        "end": _ENDS.get(settings.get("convergence"), "a fixed number of steps"),
+        "selects": attack.get("selection", "best") == "best" or bool(attack.get("second_start")),
+    }
+
+
+def _entries(values: Mapping[str, Any]) -> str:
+    texts = [f"{key} {_entries(value) if isinstance(value, Mapping) else value}" for key, value in values.items()]
+    return ", ".join(texts)
+
+
+def _history(sup: Path) -> pd.DataFrame:
+    return pd.read_csv(sup.with_name("history.csv"))
 
 
 def _effort(sup: Path) -> dict[str, int]:
@@ -87,7 +136,7 @@ def _effort(sup: Path) -> dict[str, int]:
     settings = read_json(sup.with_suffix(".json"))["settings"]
     if "effort" in settings:
         return dict(settings["effort"])
-    history = pd.read_csv(sup.with_name("history.csv"))
+    history = _history(sup)
     batch = settings["params"]["attack"]["batch"]
     return {"steps": int(history["step"].max()), "starts": history["start"].nunique(), "batch": batch}
 

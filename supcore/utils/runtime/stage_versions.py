@@ -14,8 +14,8 @@ VERSIONS = {
     "studies": 1,  # covers per-image attacks, corruptions and other test conditions
     "rig": 2,  # covers the faults of the right camera, and affects only studies that include them
     "overlap": 1,  # covers the overlap table, which is the only table that reads images
-    "tables": 15,
-    "figures": 14,  # covers figures and HTML pages
+    "tables": 16,
+    "figures": 15,  # covers figures and HTML pages
     "benchmark": 1,  # covers how the benchmark's steps are computed, within one protocol version
     "rows": 4,  # covers which steps and checks a benchmark result includes; finished steps remain valid
     # The next three versions cover how third-party networks are run, and affect only the results of such networks.

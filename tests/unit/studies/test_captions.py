@@ -1,4 +1,4 @@
-"""Captions are short, and one paragraph states the protocol of a run, for any configuration."""
+"""Captions are short, and the protocol of a run states what its results have recorded."""
 
 import copy
 import json
@@ -8,9 +8,10 @@ import pytest
 import yaml
 from snakemake.utils import update_config
 
-from supcore import StereoPerturbation, __version__
+from supcore import StereoPerturbation
 from supcore.evaluation import display_names
-from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
+from supcore.reporting.tabular.printed_protocol import with_protocol
+from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import find_study, make_study
 from supcore.studies.protocol.recorded import recorded_facts
 from supcore.studies.transfer import Transfer
@@ -71,7 +72,7 @@ def printed(monkeypatch, tmp_path):
                 rows.append(row(target, source, 30.0, size=size, epsilon=float(epsilon), seed=seed, published_d1=20.0))
         table = frame(rows)
         settings = find_study(study, {}).settings_in(study, plan)
-        records = [tmp_path / network / "weights/clean.csv" for network in plan.networks]
+        records = [tmp_path / "kitti2015" / network / "weights/clean.csv" for network in plan.networks]
         settings["recorded"] = recorded_facts(table, settings["methods"], records, [tmp_path / "absent", tmp_path])
         report = make_study(study, json.loads(json.dumps(settings, sort_keys=True)))
         return with_protocol(document(report.all_matrices(table), to_markdown), report._protocol(table))
@@ -79,26 +80,36 @@ def printed(monkeypatch, tmp_path):
     return of
 
 
+def record_sup(folder, source, attack, **settings):
+    provenance = {"device": {"type": "cpu", "precision": "bfloat16"}, "versions": {"supcore": "0.14.0"}}
+    provenance["settings"] = {"params": {"attack": attack}, **settings}
+    file = folder / f"sups/{source}/used/tile64_eps0.02/seed0/sup.json"
+    write_json(file, provenance)
+    file.with_name("history.csv").write_text("step,start\n0,0\n144,0\n")
+
+
 @pytest.mark.parametrize("study", ["transfer", "ranking"])
-def test_the_papers_protocol_has_short_captions_and_one_paragraph(printed, study):
-    tables, paragraph = printed("sups: {epsilons: [0.02, 0.01]}", study).split("## Protocol\n\n")
+def test_the_papers_protocol_has_short_captions_and_a_row_for_each_network(printed, study):
+    tables, protocol = printed("sups: {epsilons: [0.02, 0.01]}", study).split("## Protocol\n\n")
     captions = [line for line in tables.splitlines() if line.startswith(("D1 error", "EPE"))]
     assert len(captions) == {"transfer": 6, "ranking": 4}[study]
     for caption in captions:
         assert len(caption.split()) <= 60
         assert all(words in caption for words in ("KITTI 2015", "256 × 640", "including occluded", "L∞ bound"))
-    assert paragraph == (
-        "We evaluate RAFT small and PSMNet on frames 160 to 199 of KITTI 2015, resized to 256 × 640 pixels, and "
-        "measure errors over all pixels with ground truth, including occluded ones. D1 is the percentage of pixels "
-        "whose disparity error exceeds both 3 px and 5 % of the reference disparity. PSMNet runs as in the "
-        "original code of Berger et al. (CVPR 2022). A stereoscopic universal perturbation (SUP) is the same for all "
-        "stereo pairs, and adds to each view a tile of 64 × 64 pixels that is repeated over the image. Its L∞ norm is "
-        "bounded by ε = 0.02 and 0.01, for intensities in [0, 1]. The SUPs are optimized by 64 steps of the spectral "
-        "optimizer with batch size 1, on frames 0 to 151 of KITTI 2015. The strongest step is selected on frames 152 "
-        "to 159 of KITTI 2015. The control is random noise of ±ε. The training data of PSMNet "
-        "includes the test frames, in whole or in part. "
-        f"The tables were computed with supcore {__version__}.\n"
-    )
+    assert (
+        "| PSMNet | frames 160 to 199 of KITTI 2015, resized to 256 × 640 pixels | all pixels with ground truth, "
+        "including occluded ones | as in the original code of Berger et al. (CVPR 2022) | yes | not recorded |"
+    ) in protocol
+
+
+def test_the_protocol_states_how_a_kept_sup_was_made_and_not_what_is_configured(printed, tmp_path):
+    record_sup(tmp_path, "psmnet", {"step_rule": "multistart", "steps": 144, "batch": 1, "target": {"shift": 5}})
+    effort = {"steps": 900, "starts": 8, "batch": 1}
+    record_sup(tmp_path, "raft_small", {"step_rule": "multistart"}, convergence="converged", effort=effort)
+    text = printed("sups: {step_rule: multistart, steps: null}").split("### Perturbations")[1]
+    pairs = "whole pairs: frames 0 to 151 of KITTI 2015 | frames 152 to 159 of KITTI 2015 | seed 0"
+    assert f"(batch 1, target shift 5) | {pairs} | 144 | a fixed number of steps | bfloat16 | CPU | 0.14.0 |" in text
+    assert f"| multistart (batch 1, starts 8) | {pairs} | 900 | converged |" in text
 
 
 @pytest.mark.parametrize(
@@ -132,51 +143,50 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
         ("mode: corrected", "without the known errors"),
         ("datasets: {kitti2015: {fit: crop, image_size: [320, 1024]}}", "cropped to 320 × 1024 pixels"),
         ("datasets: {kitti2015: {fit: crop}}", "(CVPR 2022), with different image size."),
-        ("datasets: {kitti2015: {layout_options: {disparity: disp_noc_0}}}", "over non-occluded pixels only"),
+        ("datasets: {kitti2015: {layout_options: {disparity: disp_noc_0}}}", "| non-occluded pixels only"),
         ("datasets: {kitti2015: {splits: {test: ['000170_10', '000171_10', '000180_10']}}}", "frames 170–171, 180 "),
-        ("datasets: {kitti2015: {layout: eth3d, layout_options: {occlusions: noc}}}", "over non-occluded pixels only"),
+        ("datasets: {kitti2015: {layout: eth3d, layout_options: {occlusions: noc}}}", "| non-occluded pixels only"),
         ("datasets: {kitti2015: {layout: flyingthings3d}}", "pairs 161 to the last of the test subset"),
-        ("datasets: {kitti2015: {layout: kitti2012}}", "No network is known to have been trained on the test frames"),
         ("datasets: {kitti2015: {splits: {train: ':170'}}}", "0 to 169 of KITTI 2015, which include test frames"),
-        ("sups: {crop_size: [300, 320]}", "on 256 × 320 crops from frames"),
-        ("sups: {crop_size: [256, 320], sizes: [full]}", "batch size 1, on frames 0 to 151"),
-        (
-            "sups: {seeds: [3], epsilons: [0.02, 0.01], epsilon_seeds: {0.02: [3, 7]}}",
-            "3 and 7 at ε = 0.02, and seed 3",
-        ),
-        (
-            "sups: {sources: {each_network: {}, psmnet: {step_rule: clip, steps: 8}}}",
-            "The SUPs from PSMNet are optimized by 8 steps of the clipped-gradient optimizer",
-        ),
-        ("sups: {sources: {psmnet: {stripes: 400}}}", "for each network by a search with 400 predictions"),
+        ("sups: {crop_size: [300, 320]}", "| 256 × 320 crops: frames"),
+        ("sups: {crop_size: [256, 320], sizes: [full]}", "| whole pairs: frames 0 to 151"),
+        ("sups: {seeds: [3], epsilon_seeds: {0.02: [3, 7]}}", "| seeds 3 and 7 |"),
         ("sups: {sources: {each_network: {}, psmnet: {seeds: [1, 2]}}}", "seed 0 (RAFT small); seeds 1 and 2 (PSMNet)"),
-        ("sups: {step_rule: multistart}", "a total of 64 steps of the multistart optimizer"),
-        ("sups: {step_rule: multistart, steps: null}", "a total of 144 steps of the multistart optimizer"),
-        ("sups: {step_rule: multistart, steps: null}", "at ε = 0.02 is then continued until the validation error"),
         ("sups: {sources: {each_network_stripes: {stripes: quick, transfer: false}}}", "| searched stripes "),
-        ("sups: {sources: {psmnet: {}}}", "No SUP is optimized on RAFT small."),
-        ("networks: {mccnn: {weights: {own: {untrained: true}}}}", "For MC-CNN, the perturbed images are converted"),
+        ("networks: {mccnn: {weights: {own: {untrained: true}}}}", "| converted to gray |"),
         (
             "networks: {psmnet: {weights: {own: {untrained: true}}}}\nsups: {weights: [own, used]}",
-            "On KITTI 2015, we evaluate other weights of PSMNet",
+            "| other than those attacked |",
         ),
-        ("networks: {mine: {architecture: anynet, weights: {own: {bundled: a.pth}}}}", "data of mine is unknown."),
-        ("networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}", "teacher network of mine"),
-        (GUARDED % "true", "In mine, a guard removes"),
-        (GUARDED % "true", "The fallback was trained on KITTI 2015"),
-        (GUARDED % "true", "training data of PSMNet and mine includes"),  # frame 160
-        (GUARDED % "true" + "\ndatasets: {kitti2015: {splits: {test: '170:'}}}", "teacher network of mine"),
-        (GUARDED % "resources/fallback/fallback.safetensors", "data of mine is unknown"),
-        (RECIPE % "late", "The training data of PSMNet and mine includes"),
-        (RECIPE % "train", "The training data of PSMNet includes"),
+        (GUARDED % "true", "guard; its fallback was trained on KITTI"),
     ],
 )
 def test_the_protocol_follows_the_configuration(printed, overlay, words):
     assert words in printed(overlay)
 
 
-def test_the_training_data_of_the_miniatures_is_known(printed):
-    assert "is unknown" not in printed("networks: {mine: {architecture: aanet, weights: demo}}")
+def seen_by(network, text):
+    """Return a network's cell in the column `trained on test frames`."""
+    lines = text.split("### Evaluations\n\n")[1].split("\n\n")[0].splitlines()
+    headings, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in lines)
+    return next(cells[headings.index("trained on test frames")] for cells in rows if network in cells[0].split("; "))
+
+
+@pytest.mark.parametrize(
+    ("overlay", "seen"),
+    [
+        ("networks: {mine: {architecture: anynet, weights: {own: {bundled: a.pth}}}}", "unknown"),
+        ("networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}", "by its teacher"),
+        ("networks: {mine: {architecture: aanet, weights: demo}}", "not known to be"),
+        (GUARDED % "true", "yes"),  # frame 160
+        (GUARDED % "true" + "\ndatasets: {kitti2015: {splits: {test: '170:'}}}", "by its teacher"),
+        (GUARDED % "resources/fallback/fallback.safetensors", "unknown"),
+        (RECIPE % "late", "yes"),
+        (RECIPE % "train", "not known to be"),
+    ],
+)
+def test_the_protocol_states_who_was_trained_on_the_test_frames(printed, overlay, seen):
+    assert seen_by("mine", printed(overlay)) == seen
 
 
 @pytest.mark.parametrize("architecture", ["anynet", "examples.foreign_network:build"])
@@ -190,10 +200,10 @@ def test_a_file_with_the_hash_of_pretrained_weights_has_their_training_data(prin
     overlay = json.dumps({"weights_registry": str(tmp_path / "registry.yaml"), "networks": {"mine": network}})
     overlap = ("training released weights (mine/own)", "kitti2015/test", ":")
 
-    assert "The training data of PSMNet and mine includes the test frames" in printed(overlay)
+    assert seen_by("mine", printed(overlay)) == "yes"
     assert overlap in stated_overlaps(plan_with(overlay))
     file.write_bytes(b"finetuned")
-    assert "The training data of mine is unknown." in printed(overlay)
+    assert seen_by("mine", printed(overlay)) == "unknown"
     assert overlap not in stated_overlaps(plan_with(overlay))
 
 
@@ -214,43 +224,31 @@ def test_the_ranking_by_epe_states_what_the_sups_of_the_run_maximize(printed, su
     assert re.findall(r"The SUPs maximize ([^.,]*)", printed(f"sups: {sups}", "ranking")) == objectives
 
 
-@pytest.mark.parametrize(("steps", "has_several_starts"), [(7, False), (40, True)])
-def test_the_protocol_describes_the_starts_only_if_the_budget_allows_them(printed, steps, has_several_starts):
-    text = printed(f"sups: {{step_rule: multistart, steps: {steps}}}")
-    assert ("several initializations" in text) == has_several_starts
-
-
 def test_the_protocol_names_the_exceptions_that_the_jobs_recorded(printed, tmp_path):
     overlay = (
         "{sups: {crop_size: [128, 320]}, networks: {mine: {architecture: '%s', weights: {own: {untrained: true}}}}}"
     )
     overlay %= REPOSITORY / "examples/own_network.py:TinyCorrelation"
-    assert "on mine use whole pairs instead of crops if the input size is fixed" in printed(overlay)
+    assert "128 × 320 crops, or whole pairs if the input size is fixed" in printed(overlay)
 
     evaluation = {
         "settings": {"network_input": {"size": [96, 160], "is_gray": True}},
         "device": {"precision": "float32"},
     }
-    write_json(tmp_path / "mine/weights/clean.json", evaluation)
-    write_json(tmp_path / "sups/psmnet/used/tile64_eps0.02/seed0/sup.json", {"device": {"precision": "bfloat16"}})
+    write_json(tmp_path / "kitti2015/mine/weights/clean.json", evaluation)
     text = printed(overlay)
-    for words in (
-        "mine runs at 96 × 160 pixels.",
-        "The input size of mine is fixed, so the images are resized to 96 × 160 pixels",
-        "For mine, the perturbed images are converted to gray.",
-        "Attacks on mine use whole pairs instead of crops, because",
-        "SUPs from PSMNet are computed in bfloat16.",
-    ):
-        assert words in text
+    assert "mine runs at 96 × 160 pixels." in text
+    assert "| resized to 96 × 160 pixels and converted to gray |" in text
+    assert re.search(r"^\| mine .*\| whole pairs: frames", text, re.MULTILINE)
 
 
 @pytest.mark.parametrize("study", ["transfer", "ranking"])
 def test_the_note_and_the_protocol_name_the_sups_that_were_still_growing(printed, tmp_path, study):
     for source, convergence in (("psmnet", "growing"), ("raft_small", "converged")):
-        metadata = {"settings": {"convergence": convergence}, "device": {"precision": "float32"}}
-        write_json(tmp_path / f"sups/{source}/used/tile64_eps0.02/seed0/sup.json", metadata)
-    for part in printed("sups: {step_rule: multistart, steps: null}", study).split("## Protocol"):
-        assert "SUPs from PSMNet were still growing stronger" in part
+        record_sup(tmp_path, source, {"step_rule": "multistart", "batch": 1}, convergence=convergence)
+    tables, protocol = printed("sups: {step_rule: multistart, steps: null}", study).split("## Protocol")
+    assert "SUPs from PSMNet were still growing stronger" in tables
+    assert re.search(r"^\| PSMNet .* still growing at the limit", protocol, re.MULTILINE)
 
 
 @pytest.mark.parametrize("study", ["transfer", "ranking"])

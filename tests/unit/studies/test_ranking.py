@@ -12,7 +12,8 @@ from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.leaderboards.reservations import UNRECORDED
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
-from supcore.reporting.tabular.printed_tables import document, to_markdown, with_protocol
+from supcore.reporting.tabular.printed_protocol import Protocol, with_protocol
+from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import make_study
 from supcore.utils.files import write_json
 from tests.unit.reporting.test_printed_tables import NAMES
@@ -255,7 +256,10 @@ def test_many_networks_with_any_names_fit_one_column_without_scaling(monkeypatch
     for network in display_names.CHOSEN:
         rows += [row(network, source, 100.0, epe_mean=54.32) for source in ("none", "noise", "net0", "net1")]
         rows.append(row(network, f"{network}_stripes", 100.0, epe_mean=54.32))
-    tables = with_protocol(document(STUDY.matrices(frame(rows)), to_latex), " ".join(NAMES))
+    tables = with_protocol(
+        document(STUDY.matrices(frame(rows)), to_latex),
+        Protocol(" ".join(NAMES), {"Names": [{"name": name, "again": name} for name in NAMES]}),
+    )
     assert "resizebox" not in tables
     paper = (
         f"\\documentclass[twocolumn]{{article}}\\usepackage{{booktabs}}\\begin{{document}}\n{tables}\\end{{document}}"
