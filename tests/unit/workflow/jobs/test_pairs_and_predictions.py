@@ -46,7 +46,9 @@ def listed(tmp_path, monkeypatch):
         rule="index_dataset",
         input=Namedlist(),
         output=Namedlist(fromdict={"manifest": LIST, "provenance": LIST.replace(".csv", ".json")}),
-        params=Namedlist(fromdict={"versions": VERSIONS, "pairs": "", "entry": entry, "layout_options": {}}),
+        params=Namedlist(
+            fromdict={"versions": VERSIONS, "pairs": "", "entry": entry, "layout_options": {}, "realigned_at": None}
+        ),
         wildcards=Namedlist(fromdict={"dataset": "streets", "split": "some"}),
         log=["log"],
         config={"mode": "corrected", "despite_doubts": False},
