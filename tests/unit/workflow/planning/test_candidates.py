@@ -56,5 +56,5 @@ def test_a_network_that_is_fine_tuned_on_the_result_provides_no_candidates():
 
 
 def test_a_stripe_search_takes_no_candidates():
-    with pytest.raises(SupError, match=r"psmnet_stripes\.candidates: applies only to gradient-based"):
+    with pytest.raises(SupError, match=r"psmnet_stripes\.candidates: has no effect on a stripe search"):
         candidates(sups={"sources": {"each_network_stripes": {"candidates": True}}})
