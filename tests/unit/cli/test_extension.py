@@ -22,7 +22,7 @@ def test_a_higher_limit_extends_an_attack_to_the_bytes_of_a_longer_one(tmp_path)
     checkpoint = tmp_path / ".longer.safetensors.unfinished"
     checkpoint.unlink()
     (before,) = read_tensors(longer)[1]["candidates"].values()
-    supcore(*ATTACK, "--continued-steps", 64, "-o", longer)
+    supcore(*ATTACK, "--continued-steps", 256, "-o", longer)
     first_row = read_checkpoint(checkpoint)["ascent"]["history"][0]
     assert (first_row["step"], round(first_row["d1_clean"], 3)) == (0, before)
 
