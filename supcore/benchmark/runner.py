@@ -147,7 +147,7 @@ def benchmark(
         - ``shipped``: only present for the defended weights that come with the library;
         - ``original_hash``: the ``weights_hash`` before fine-tuning, if the weights file stores it;
         - ``seed``, ``effort``, ``breadth`` and ``device``: the settings that repeat the run;
-        - ``reported_precision``: only present if the predictions used TensorFloat-32 (``mixed-tf32``);
+        - ``reported_precision``: only present if the predictions used TensorFloat-32;
         - ``tested_by``: the attacks, in words;
         - ``checks``: the values that the warnings are based on, see :func:`supcore.benchmark.checks.warnings_of`.
     """

@@ -4,7 +4,7 @@ Run ``python -m tests.benchmarks.tensor_float FOLDER --device cuda > tensor_floa
 ``left``, ``right`` and ``disparity`` with 25 frames, which are resized to 256×640. Each row is the mean D1 in percent
 in float32, clean or under a stored SUP of these weights, and its change with TensorFloat-32 in only the 3-D
 convolutions (``mixed``) and in ``all`` of them.
-A network may predict in the mixed precision if both of its changes in it are below 0.01 points.
+A network may predict in either precision if both of its changes in it are below 0.01 points.
 
 A CPU emulates TensorFloat-32 by rounding the inputs and the weights of these convolutions to a 10-bit mantissa.
 """

@@ -2,7 +2,7 @@
 
 A search only has to find a strong perturbation, whose error is then measured exactly. It may therefore use the matrix
 units of a GPU: in bfloat16 for PSMNet, DeepPruner and AANet, and in TensorFloat-32 for all others. Exact predictions
-use TensorFloat-32 only in the 3-D convolutions of :data:`PREDICT_IN_MIXED_TF32`. ``SUPCORE_GPU_PASSES=plain`` keeps
+use TensorFloat-32 only for the architectures in :data:`REPORTED_PRECISIONS`. ``SUPCORE_GPU_PASSES=plain`` keeps
 every pass in the network's own precision, and disables CUDA graphs and compilation.
 """
 
@@ -27,9 +27,15 @@ from supcore.utils.runtime.provenance import USED_BACKENDS
 VARIABLE = "SUPCORE_GPU_PASSES"
 # The precision with TensorFloat-32 only in 3-D convolutions. An attack amplifies the rounding of a feature extractor.
 MIXED_TF32 = "mixed-tf32"
-# The architectures whose mean D1 over 25 frames changes by less than 0.01 points in that precision, both clean and
+# The architectures whose mean D1 over 25 frames changes by less than 0.01 points in a lower precision, both clean and
 # attacked. See tests/benchmarks/tensor_float.py, and its results in reference_results/gpu/.
-PREDICT_IN_MIXED_TF32 = frozenset({"psmnet", "deeppruner"})
+REPORTED_PRECISIONS = {
+    "psmnet": MIXED_TF32,
+    "psmnet_deform25": MIXED_TF32,
+    "deeppruner": MIXED_TF32,
+    "psmnet_deform25_patchmatch": MIXED_TF32,
+    "aanet": "tf32",  # it has no 3-D convolutions
+}
 
 
 def is_tuned(device: torch.device) -> bool:
@@ -53,8 +59,8 @@ def pass_precision(network: StereoNetwork, exact: bool) -> str:
 def reported_precision(network: StereoNetwork) -> str:
     """Return the precision of the convolutions in the predictions from which errors are reported."""
     is_guarded = isinstance(network, GuardedNetwork)  # it has the architecture of its main network
-    if network.architecture in PREDICT_IN_MIXED_TF32 and not is_guarded and _may_be_lower(network):
-        return MIXED_TF32
+    if network.architecture in REPORTED_PRECISIONS and not is_guarded and _may_be_lower(network):
+        return REPORTED_PRECISIONS[network.architecture]
     return precision_of(network)
 
 

@@ -96,6 +96,7 @@ def on_hopper(monkeypatch):
     [
         ("psmnet", ["mixed-tf32", "float32", "bfloat16"]),
         ("deeppruner", ["mixed-tf32", "float32", "bfloat16"]),
+        ("aanet", ["tf32", "float32", "bfloat16"]),
         ("psmnet_deform6", ["float32", "float32", "bfloat16"]),
         ("anynet", ["float32", "float32", "tf32"]),
         ("guarded psmnet", ["float32", "float32", "tf32"]),
