@@ -41,9 +41,9 @@ def main():
         if "alternating" in recipe:
             origin["defense"] = "alternating"
 
-        # As in `supcore defend`, the clean error must pass a check.
+        # As in `supcore defend`, the clean error must pass a check. A fallback is exempt, since it is never used alone.
         check = None
-        if "alternating" in recipe:
+        if "alternating" in recipe and network.architecture != "fallback":
             size = validation.image_size
             efforts = check_efforts(network, size, len(validation), recipe.get("steps", SHORT_TRAINING))
             check = DefenseCheck(network.eval(), validation, validation, size, efforts, job_seed(snakemake))

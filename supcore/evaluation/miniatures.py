@@ -12,7 +12,7 @@ from supcore.networks.spec.architecture import Architecture
 _WIDTHS = ("base_channels", "pyramid_channels", "refinement_channels", "hourglass_channels")
 _DEPTHS = ("block_counts", "aggregation_modules", "deformable_modules", "gru_levels", "correlation_levels")
 _DESIGN = ["deformable_layers", "deformable_features", "shared_backbone", "context_norm", "halvings", "matching_scale"]
-_DESIGN += ["groups", "concatenated_channels", "correlation_radius", "propagation", "intervals", "range_samples", "wide"]
+_DESIGN += ["groups", "concatenated_channels", "correlation_radius", "propagation", "intervals", "range_samples"]
 
 Kind = Literal["narrow", "mini", "modified"]
 

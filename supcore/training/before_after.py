@@ -94,7 +94,6 @@ class DefenseCheck:
         size: (H, W) to which the pairs are cropped. No pair may be smaller.
         efforts: the lengths of the attacks.
         seed: the seed of the training. The attacks derive random streams from it that the training does not use.
-        may_blend: whether the original weights are trained ones, with which the new weights can be blended.
 
     Attributes:
         limits: the highest errors in percent that pass the check, by the attributes of ``Errors``.
@@ -113,9 +112,7 @@ class DefenseCheck:
         size: tuple[int, int],
         efforts: Efforts,
         seed: int,
-        may_blend: bool = True,
     ) -> None:
-        self._may_blend = may_blend
         self._network = network
         self._trained = trained_part(network)
         self.is_guarded = self._trained is not network
@@ -181,9 +178,7 @@ class DefenseCheck:
                 "trainable weights, and that the ground truth is within its range"
             )
         tuned = deepcopy(self._trained.state_dict())
-        fallbacks: tuple[float, ...] = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
-        if not self._may_blend:
-            fallbacks = ()
+        fallbacks = TRIAL_SHARES if self._efforts.is_trial else FALLBACK_SHARES
 
         def excess_with(share: float) -> str | None:
             mixed = mixed_weights(tuned, self._original, share, present_share=present_share)
@@ -279,7 +274,7 @@ class DefenseCheck:
         with self._blended(1.0, share):
             before, of_original = self._errors(efforts.others, [], tests_side_effects=True)
         blends = {share: after, 1.0: before}
-        for other in SHARES if self._may_blend else ():
+        for other in SHARES:
             if other not in blends and other > max(self.failed, default=-1):
                 log(f"Attacking the blend with {option_text('original_share', other)}")
                 with self._blended(other, share):

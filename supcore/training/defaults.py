@@ -38,10 +38,6 @@ class Settings:
 
 FOR_SMALL = Settings(steps=4000)
 FOR_LARGE = Settings(steps=2000)
-FOR_GUARD = Settings(steps=2000, batch=8, learning_rate=0.001, clean_share=0.35)
-FOR_NEW_GUARD = replace(FOR_GUARD, steps=4000, batch=32, learning_rate=0.003)
-GUARD_CROP_SIZE = (256, 384)
-GUARD_ROUNDS = 4  # between the rounds of its training, a guard is frozen and attacked
 
 
 def default_settings(parameter_count: int, thorough: bool = False) -> Settings:
@@ -50,12 +46,6 @@ def default_settings(parameter_count: int, thorough: bool = False) -> Settings:
     rate = min(settings.learning_rate, RATE_SCALE / max(1, parameter_count) ** 0.5)
     steps = THOROUGH * settings.steps if thorough else settings.steps
     return replace(settings, steps=steps, learning_rate=float(f"{rate:.1g}"))
-
-
-def guard_settings(from_scratch: bool, thorough: bool = False) -> Settings:
-    """Return the default settings for a guard that is adapted, or trained from random weights."""
-    settings = FOR_NEW_GUARD if from_scratch else FOR_GUARD
-    return replace(settings, steps=THOROUGH * settings.steps if thorough else settings.steps)
 
 
 def attack_count(steps: int) -> int:

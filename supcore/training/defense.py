@@ -3,8 +3,8 @@
 import logging
 import math
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
-from dataclasses import asdict, replace
+from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -21,37 +21,27 @@ from supcore.data.given_pairs import chosen_pairs, given_pairs
 from supcore.errors import SupError
 from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.predictions import judge_matcher
-from supcore.networks import StereoNetwork, build_network
+from supcore.networks import StereoNetwork
 from supcore.networks.base import folded_error
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
 from supcore.networks.loading.finetuning_deltas import origin_header
+from supcore.networks.options import FallbackOptions
 from supcore.networks.output_checks import network_name
 from supcore.networks.spec.advice import advice, option_text
 from supcore.networks.spec.bare_modules import check_network
-from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
-from supcore.training.attacks import attack_target, window
+from supcore.networks.spec.origin_and_options import origin_of, record_origin
+from supcore.training.attacks import window
 from supcore.training.before_after import DefenseCheck, RejectedError
 from supcore.training.callers_network import borrowed
-from supcore.training.check_budget import SHORT_TRAINING, Efforts, check_efforts
-from supcore.training.defaults import (
-    CHECKPOINT_EVERY,
-    CROP_SIZES,
-    GUARD_CROP_SIZE,
-    METHOD,
-    MOST_HELD_OUT,
-    Settings,
-    default_settings,
-    guard_settings,
-)
+from supcore.training.check_budget import Efforts, check_efforts
+from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST_HELD_OUT, Settings, default_settings
 from supcore.training.defense_result import DefenseResult
 from supcore.training.finetuning import AlternatingFinetuning
-from supcore.training.guard.earlier_run import earlier_run
-from supcore.training.guard.training import GuardOptions, train_guard
 from supcore.training.options import Piecewise, TrainingOptions
-from supcore.training.pseudo_labels import MATCHED_PAIRS, MOST_PAIRS, LabeledPairs, labeled, large_disparity
-from supcore.training.removed_methods import is_without_arbiter, protect_checkpoint, unfinished_job
+from supcore.training.pseudo_labels import MATCHED_PAIRS, MOST_PAIRS, labeled, large_disparity
+from supcore.training.removed_methods import protect_checkpoint
 from supcore.training.trainable import check_adapters, check_precision
 from supcore.training.trainer import Row, train_stereo
 from supcore.utils.cache.compute_once import lock_job
@@ -82,7 +72,6 @@ def defend(
     read: Callable[[Any], Sequence[Any]] | None = None,
     method: str | None = None,
     thorough: bool = False,
-    from_scratch: bool = False,
     steps: int | None = None,
     batch: int | None = None,
     crop_size: tuple[int, int] | None = None,
@@ -111,13 +100,11 @@ def defend(
     Args:
         network: the network, which is trained on its device. For a module that :func:`~supcore.from_module` wraps, the
             module's own parameters change, so its ``state_dict()`` contains the result. Of a network that
-            :func:`~supcore.guard` returns, only ``network.fallback`` and its arbiter are trained, on random cameras
-            and with labels from the main network.
+            :func:`~supcore.guard` returns, only ``network.fallback`` is trained, with labels from the main network.
         pairs: a list or a dataset, as for :func:`~supcore.make_sup`. Provide at least two dozen varied scenes.
         read: maps each item to ``(left, right)`` or ``(left, right, disparity)``, if the items have another form.
         method: ``alternating``, which is the only method; see :class:`~supcore.training.AlternatingFinetuning`.
         thorough: train for four times as many steps.
-        from_scratch: train a guard from random weights, so that the terms of the included weights do not apply.
         steps: the number of training steps.
         batch: the number of crops per step.
         crop_size: (h, w) of the random crops in pixels. The default is widened for large disparities.
@@ -149,12 +136,6 @@ def defend(
     check_network(network)
     trained = trained_part(network)
     _check_trainable(trained)
-    is_guarded = trained is not network
-    if from_scratch and (not is_guarded or original_share):
-        raise InputError(
-            f"{option_text('from_scratch')} trains a new guard; guard the network, and omit "
-            f"{option_text('original_share')}"
-        )
     crop_size, held_out, seed = to_builtin((crop_size, held_out, seed))
     given: dict[str, Any] = {"steps": steps, "batch": batch, "learning_rate": learning_rate, "epsilons": epsilons}
     given |= {"clean_share": clean_share, "original_share": original_share}
@@ -166,46 +147,29 @@ def defend(
         rejected = f"{checkpoint}.rejected.safetensors"
 
     # `evaluation_mode` undoes all changes of a module that has its own `train()`, so it must not cover a trained one.
-    guard_mode = evaluation_mode(network) if is_guarded else nullcontext()
-    with ExitStack() as stack:
-        checkpoint = stack.enter_context(reserved(checkpoint))
-        earlier = stack.enter_context(earlier_run(network, checkpoint, from_scratch))
-        trained = trained_part(network)
-        stack.enter_context(guard_mode)
-        stack.enter_context(borrowed(trained, derived_seed(seed, "defend")))
+    guard_mode = nullcontext() if trained is network else evaluation_mode(network)
+    with reserved(checkpoint) as checkpoint, guard_mode, borrowed(trained, derived_seed(seed, "defend")):
         check_precision(trained, (torch.float16, torch.bfloat16))
-        if from_scratch:
-            trained.load_state_dict(build_network("fallback", **asdict(trained.options)).state_dict())
-            record_origin(trained, WeightsOrigin())
 
         # Split the pairs, and complete the settings.
         dataset = given_pairs(pairs, read, seed=seed)
         held_out = _held_out_count(held_out, len(dataset))
         training, checked, size = _split(dataset, held_out)
         parameter_count = sum(parameter.numel() for parameter in trained.parameters())
-        defaults = guard_settings(from_scratch, thorough) if is_guarded else default_settings(parameter_count, thorough)
-        settings = replace(defaults, **given)
-        if earlier:
-            earlier.check(training, seed)
-            say(f"{checkpoint}: resuming from step {earlier.steps} of a fallback that now has an arbiter")
-            settings = replace(settings, steps=max(1, settings.steps - earlier.steps))
-            checkpoint = earlier.continuation
-        _check_inputs(network, training, checked, _crop_size(network, size, 0))
+        settings = replace(default_settings(parameter_count, thorough), **given)
+        _check_inputs(network, training, checked, _crop_size(trained, size, 0))
         large = _large_disparity(unguarded(network), training)
         if isinstance(network, GuardedNetwork):
             _widen_search(network, size[1], large)
-        options = _training_options(trained, settings, crop_size or _crop_size(network, size, large), seed)
+        options = _training_options(trained, settings, crop_size or _crop_size(trained, size, large), seed)
         used = evenly_spaced(range(len(training)), MOST_PAIRS)
         _describe(settings, options, len(used), thorough, say)
 
         # Train the network, and record what its weights have seen.
         efforts = check_efforts(network, size, len(checked), settings.steps)
-        check = DefenseCheck(network, training, checked, size, efforts, seed, may_blend=not from_scratch)
+        check = DefenseCheck(network, training, checked, size, efforts, seed)
         header = origin_header(trained, 0.0) | tuning_header_of(trained, training, used) | {"defense": METHOD}
-        if is_guarded:
-            _train_guard(network, training, options, settings, checkpoint, say)
-        else:
-            _train(network, training, options, _extension(settings, seed, checkpoint, say), checkpoint, efforts, say)
+        _train(network, training, options, _extension(network, settings, seed, say), checkpoint, efforts, say)
 
         # Choose the blend on clean images, so that the long attack is spent only on weights that are kept.
         try:
@@ -231,7 +195,7 @@ def defend(
 # ---- the arguments ---------------------------------------------------------------------------------------------------
 def check_method(method: str | None, checkpoint: str | Path | None) -> None:
     """Refuse another method than ``alternating``, whether the user has selected it or an unfinished run has used it."""
-    if checkpoint is not None and not is_without_arbiter(unfinished_job(checkpoint)):
+    if checkpoint is not None:
         protect_checkpoint(checkpoint)
     if method not in (None, METHOD):
         raise InputError(f"{option_text('method')} must be {METHOD}, got {method!r}; remove the option")
@@ -295,7 +259,7 @@ def _large_disparity(network: StereoNetwork, training: StereoDataset) -> float:
 def _widen_search(network: GuardedNetwork, width: int, large: float) -> None:
     """Give the fallback a range that covers the ``large`` disparities in images of this width. Its file stores it."""
     searched = max(network.search_range(width), RANGE_PER_DISPARITY * large)
-    network.fallback.options = replace(network.fallback.options, max_disparity=8 * math.ceil(searched / 8))
+    network.fallback.options = FallbackOptions(8 * math.ceil(searched / 8))
 
 
 def _crop_size(network: StereoNetwork, image_size: tuple[int, int], large: float) -> tuple[int, int]:
@@ -305,7 +269,7 @@ def _crop_size(network: StereoNetwork, image_size: tuple[int, int], large: float
     """
     least_width = 64 * math.ceil(2 * large / 64)
     sizes = []
-    for height, width in [GUARD_CROP_SIZE] if isinstance(network, GuardedNetwork) else CROP_SIZES:
+    for height, width in CROP_SIZES:
         sizes.append((min(height, image_size[0]), min(max(width, least_width), image_size[1])))
     # A network with a fixed size would stretch a crop to that size.
     if network.fixed_image_size is not None:
@@ -336,12 +300,11 @@ def _training_options(
     )
 
 
-def _extension(settings: Settings, seed: int, checkpoint: Path, say: Log) -> AlternatingFinetuning:
+def _extension(network: StereoNetwork, settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
     """Build the training extension that perturbs the crops. It does not blend the weights, because the check does."""
-    begun = unfinished_job(checkpoint).get("alternating")
-    sensors = begun is None or "sensors" in begun  # an unfinished run of format 14 keeps its kind of crops
+    every_step = isinstance(network, GuardedNetwork)
     return AlternatingFinetuning(
-        settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say, sensors=sensors
+        settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say, every_step=every_step
     )
 
 
@@ -393,8 +356,11 @@ def _train(
 ) -> None:
     steps = options.length(len(pairs))
 
+    # The closing check is estimated from the pauses. A fallback has none, and trains without its main network.
+    closing_pauses = 0 if extension.every_step else efforts.pauses
+
     def seconds_left(step: int) -> float | None:
-        return extension._time_left.seconds(step, efforts.pauses)  # the closing check is estimated from the pauses
+        return extension._time_left.seconds(step, closing_pauses)
 
     progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every, time_left=seconds_left)
     has_estimated = False
@@ -408,7 +374,8 @@ def _train(
         progress(step, f"loss {row['loss']:.4f}" if is_urgent else "")
         if is_first_estimate:
             has_estimated = True
-            say("That time includes the attacks during the training, and a closing check of the usual length")
+            closing = "and a closing check of the usual length" if closing_pauses else "but not the closing check"
+            say(f"That time includes the attacks during the training, {closing}")
         if step == steps and seconds:
             say(f"The closing check takes about {tqdm.format_interval(seconds)}")
 
@@ -421,34 +388,3 @@ def _train(
         extension=extension,
         on_start=progress.begin,
     )
-
-
-def _train_guard(
-    network: StereoNetwork,
-    pairs: StereoDataset,
-    options: TrainingOptions,
-    settings: Settings,
-    checkpoint: Path,
-    say: Log,
-) -> None:
-    """Label the pairs with the main network, and train the fallback and its arbiter around that network."""
-    main = attack_target(unguarded(network))
-    progress = StepProgress(settings.steps, "defend", say, interval=options.checkpoint_every)
-
-    def report_step(step: int, row: Row) -> None:
-        progress(step, f"loss {row['loss']:.4f}" if step in (options.checkpoint_every, settings.steps) else "")
-
-    attack_steps = 0 if settings.steps < SHORT_TRAINING else settings.steps // 2
-    against = GuardOptions(tuple(settings.epsilons), 1 - settings.clean_share, attack_steps)
-    with scratch_folder() as folder:
-        train_guard(
-            trained_part(network),
-            [main],
-            LabeledPairs(main, pairs, folder, uses_truth=True, log=say),
-            options,
-            against,
-            checkpoint=checkpoint,
-            identity={"pairs": pairs.identity()},
-            progress=report_step,
-            on_start=progress.begin,
-        )

@@ -36,17 +36,7 @@ from supcore.cli.common.reproduction_commands import COMMAND, benchmark_command,
 from supcore.cli.common.streams import is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.networks.spec.architecture import Architecture
-from supcore.training.defaults import (
-    CROP_SIZES,
-    FOR_GUARD,
-    FOR_LARGE,
-    FOR_NEW_GUARD,
-    FOR_SMALL,
-    GUARD_CROP_SIZE,
-    METHOD,
-    MOST_HELD_OUT,
-    THOROUGH,
-)
+from supcore.training.defaults import CROP_SIZES, FOR_LARGE, FOR_SMALL, METHOD, MOST_HELD_OUT, THOROUGH
 
 if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
@@ -54,19 +44,15 @@ if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
 _OF_NETWORK = ("network", "weights", "options", "key", "cache", "device", "precision", "as_published", "guard")
 # The options that are arguments of `supcore.defend`.
 _SETTINGS = ["method", "thorough", "steps", "batch", "crop_size", "learning_rate", "epsilons", "clean_share"]
-_SETTINGS += ["original_share", "held_out", "seed", "from_scratch"]
+_SETTINGS += ["original_share", "held_out", "seed"]
 
 
 def _default_of(setting: str) -> str:
     """Return the default of a setting for the help text."""
     small, large = (str(getattr(settings, setting)).strip("()") for settings in (FOR_SMALL, FOR_LARGE))
-    adapted, new = (str(getattr(settings, setting)).strip("()") for settings in (FOR_GUARD, FOR_NEW_GUARD))
-    text = small if small == large else f"{small} for small networks, otherwise {large}"
-    if {small, large} != {adapted}:
-        text += f"; {adapted} with --guard"
-    if new != adapted:
-        text += f"; {new} with --from-scratch"
-    return f"[default: {text}]"
+    if small == large:
+        return f"[default: {small}]"
+    return f"[default: {small} for small networks, otherwise {large}]"
 
 
 @click.command(
@@ -95,11 +81,6 @@ def _default_of(setting: str) -> str:
 )
 @click.option("--thorough", is_flag=True, help=f"Train for {THOROUGH} times as many steps.")
 @click.option(
-    "--from-scratch",
-    is_flag=True,
-    help="With --guard, start from random weights instead of the included ones, whose terms then do not apply.",
-)
-@click.option(
     "--clean-share",
     type=FiniteRange(0, 1, max_open=True),
     help="Fraction of training crops left unperturbed. Higher values reduce the clean error but increase the "
@@ -111,7 +92,7 @@ def _default_of(setting: str) -> str:
     "--crop-size",
     type=Size(),
     help="Size of the random training crops. The default is enlarged if the network or the disparities require it. "
-    + "[default: {}x{}; {}x{} with --guard]".format(*CROP_SIZES[0], *GUARD_CROP_SIZE),
+    + "[default: {}x{}]".format(*CROP_SIZES[0]),
 )
 @click.option(
     "--learning-rate",
@@ -159,8 +140,8 @@ def defend(output: Path, **given: Any) -> None:
     weights are blended with the original weights until they pass. If no blend passes, the command fails, and keeps the
     weights as NAME.rejected.safetensors.
 
-    With --guard, the network stays unchanged. The command trains the guard's fallback and its arbiter around it, and
-    writes both to one file, which other commands accept as --guard FILE.
+    With --guard, the network stays unchanged and only labels the pairs. The command trains and writes the guard's
+    fallback, which other commands accept as --guard FILE.
 
     At the end, the command attacks the network with a new SUP and with new stripes, and prints the errors before and
     after fine-tuning. Confirm the result with `supcore benchmark` on pairs that were not used for training.

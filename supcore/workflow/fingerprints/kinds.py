@@ -53,11 +53,7 @@ _KINDS = [
     ),
     Weights("user's weights", readers=_readers(weights="weights"), source="content", repeats=True),
     Weights("converted weights", readers=_readers(weights="weights"), repeats=True),
-    Weights(
-        "training",
-        readers=_readers("training validation", "weights start teacher features guarded"),
-        uncounted=_IMAGES,
-    ),
+    Weights("training", readers=_readers("training validation", "weights start teacher features"), uncounted=_IMAGES),
     # The input `awaited` only delays the job until the clean evaluation has finished, and is never read.
     Sup("optimized SUP", readers=_readers(_MANIFESTS, "weights"), uncounted=(*_IMAGES, "awaited")),
     Sup("fixed SUP", repeats=True),
