@@ -55,12 +55,15 @@ def run_own_attack(
         raise SupError(f"attack {name}: {error}; it must accept {_ARGUMENTS} and the source's options") from error
 
     # The manifests already identify the pairs, wherever their files are.
-    of_pairs = [Path(file) for dataset in pairs for sample in dataset.samples for file in sample.files if file]
-    with repository.entered(), noting_opened_files(name, known=of_pairs):
+    training, validation = pairs
+    pair_files: list[Path] = []
+    for sample in [*training.samples, *validation.samples]:
+        pair_files += [Path(file) for file in sample.files if file]
+    with repository.entered(), noting_opened_files(name, known=pair_files):
         returned = function(*arguments, **options)
 
     sup = _checked(name, returned, blank)
-    finish_sup(sup, {}, network.device, *((dataset, range(len(dataset))) for dataset in pairs))
+    finish_sup(sup, {}, network.device, (training, range(len(training))), (validation, range(len(validation))))
     return sup
 
 

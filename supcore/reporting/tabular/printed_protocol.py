@@ -22,9 +22,17 @@ class Protocol:
     def tables(self) -> Iterator[tuple[str, list[str], list[list[str]]]]:
         """Yield the title, the headings and the cells of each table that has rows, without its empty columns."""
         for title, rows in self.rows.items():
-            if rows:
-                headings = [heading for heading in rows[0] if any(row[heading] for row in rows)]
-                yield title, headings, [[row[heading] for heading in headings] for row in rows]
+            if not rows:
+                continue
+            headings = [heading for heading in rows[0] if _is_filled(heading, rows)]
+            cells = []
+            for row in rows:
+                cells.append([row[heading] for heading in headings])
+            yield title, headings, cells
+
+
+def _is_filled(heading: str, rows: Sequence[Row]) -> bool:
+    return any(row[heading] for row in rows)
 
 
 def with_protocol(document: str, protocol: Protocol | None) -> str:

@@ -61,7 +61,8 @@ class StereoKind(Kind):
         if len(result.followed) == len(networks) == 1:
             clean = read_record(Path(result.followed[0]).with_suffix(".json"))
             hashes = dict(clean.opened) if clean else {}
-        for name in [*(network["architecture"] for network in networks), *_own_attack(result)]:
+        architectures = [network["architecture"] for network in networks]
+        for name in architectures + _own_attack(result):
             for file, digest in opened_files(name).items():
                 hashes[_portable(file, result)] = digest
         return hashes
