@@ -81,9 +81,9 @@ def noting_opened_files(name: str, *, builds: bool = False, known: Iterable[Path
     files = [file for file, is_direct in noted.items() if is_direct is not None and _is_input(file, is_direct)]
     sources = own_sources(name) if any(file.suffix == ".py" for file in files) else set()
     for file in files:
-        if file.resolve() in sources:
-            continue
-        with suppress(OSError, ValueError):
+        with suppress(OSError, ValueError):  # an argument may be any text, which need not be a valid path
+            if file.resolve() in sources:
+                continue
             is_written = started <= file.stat().st_ctime_ns <= time.time_ns()
             is_download = _WEIGHTS.search(file.name) and _is_in_cache(file)
             if (builds or file not in hashes) and file.is_file() and (is_download or not is_written):

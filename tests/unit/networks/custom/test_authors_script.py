@@ -115,6 +115,7 @@ def test_a_file_that_the_code_passes_to_compiled_code_is_an_input_but_its_log_is
         f"    FOLDER = {str(tmp_path)!r}",
         f"    {reading}",
         "    open(FOLDER + '/log.txt', 'a').close()",
+        "    len(bytes(2)), len(chr(0xD800)), len(300 * 'x')  # arguments that cannot be paths",
     )
     build_network(name, **GIVEN)
     assert list(opened_files(name)) == [tmp_path / "rig.yml"]
