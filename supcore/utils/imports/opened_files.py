@@ -20,6 +20,7 @@ from importlib.util import source_from_cache
 from pathlib import Path
 from types import CodeType, FrameType
 from typing import Any
+from zoneinfo import TZPATH
 
 from supcore.utils.files import sha256
 from supcore.utils.files.package_files import SHIPPED
@@ -33,7 +34,7 @@ _WEIGHTS = re.compile(
 # Libraries that, like the standard library, open files on behalf of their caller.
 _READERS = ("torch", "numpy", "safetensors", "onnx", "onnxruntime", "joblib")
 _MACHINE = ("/proc", "/sys", "/etc")
-_SYSTEM = ("/dev", "/usr/lib", "/usr/share", "/usr/include", "/System", "/Library", f"{sys.base_prefix}/share")
+_SYSTEM = ("/dev", "/usr/lib", "/usr/share", "/usr/include", "/System", "/Library", f"{sys.base_prefix}/share", *TZPATH)
 
 _MONITOR = 4  # an identifier of `sys.monitoring` that is not reserved for debuggers, coverage or profilers
 _LONGEST_PATH = 4096
