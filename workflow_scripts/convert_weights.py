@@ -11,11 +11,11 @@ from supcore.networks.spec.loader import load
 from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
 from supcore.networks.spec.resolution import configured_spec, recognized_options
 from supcore.networks.spec.weights import VERIFICATION, VERIFIED, WeightsKind
+from supcore.plan.configured_files import file_content
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.device import seed_everything
 from supcore.workflow.jobs.device import probing_device
 from supcore.workflow.jobs.job import job
-from supcore.workflow.planning.configured_files import file_content
 
 with job(snakemake) as running:
     params = snakemake.params

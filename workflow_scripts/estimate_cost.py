@@ -1,9 +1,9 @@
 """Estimate the GPU hours that a configuration requires."""
 
+from supcore.plan.plan import Plan
 from supcore.utils.files.package_files import shipped_file
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.cost import CostEstimate, write_costs
-from supcore.workflow.planning.plan import Plan
 
 with job(snakemake) as running:
     estimate = CostEstimate(Plan(snakemake.config), shipped_file("resources/step_times.csv"))

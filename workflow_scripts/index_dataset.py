@@ -8,8 +8,8 @@ from supcore.data.manifest import StereoSample, write_manifest
 from supcore.data.plausibility import check_pairs, doubt_gray_levels, views_of
 from supcore.data.sequences import are_frames_of_a_video
 from supcore.networks.guard.drifted_pairs import accepting_drift
+from supcore.plan.configured_files import listed_pairs
 from supcore.workflow.jobs.job import job
-from supcore.workflow.planning.configured_files import listed_pairs
 
 with job(snakemake) as running:
     params = snakemake.params

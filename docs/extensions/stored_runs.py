@@ -11,12 +11,12 @@ from snakemake.utils import update_config
 
 from supcore.evaluation import display_names
 from supcore.evaluation.display_names import print_miniatures
+from supcore.plan.plan import Plan
 from supcore.studies import Study, make_study
 from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.configuration import checked_plan
 from supcore.workflow.config.schema import complete_config
 from supcore.workflow.planning.paper import miniatures
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
 REPOSITORY = Path(__file__).parents[2]

@@ -17,7 +17,7 @@ from supcore.utils.imports import LazyModule
 if TYPE_CHECKING:
     import pandas as pd
 
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 else:
     pd = LazyModule("pandas")
 

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from supcore.evaluation.conditions import Condition
     from supcore.evaluation.per_image_errors import Row
     from supcore.evaluation.predictions import Target
+    from supcore.plan.plan import Plan
     from supcore.studies.encoders import Encoder
-    from supcore.workflow.planning.plan import Plan
 else:
     pd = LazyModule("pandas")
 

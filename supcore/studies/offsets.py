@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from supcore.networks import StereoNetwork
     from supcore.networks.layers.blocks import DeformableConvolution
     from supcore.networks.layers.deformed import Deformed
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 else:
     pd = LazyModule("pandas")
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from supcore.evaluation.conditions import Batch, Condition, Perturb, Views
     from supcore.evaluation.predictions import Target
     from supcore.evaluation.study_job import StudyJob
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 else:
     pd = LazyModule("pandas")
 

@@ -20,9 +20,9 @@ from supcore.utils.imports import LazyModule
 if TYPE_CHECKING:
     import pandas as pd
 
+    from supcore.plan.plan import Plan
     from supcore.reporting.leaderboards.row import BenchmarkResult
     from supcore.reporting.tabular.printed_protocol import Protocol
-    from supcore.workflow.planning.plan import Plan
 else:
     pd = LazyModule("pandas")
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     import pandas as pd
     from matplotlib.figure import Figure
 
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 else:
     pd = LazyModule("pandas")
 

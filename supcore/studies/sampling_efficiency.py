@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from supcore.evaluation.conditions import Condition
     from supcore.evaluation.study_job import StudyJob
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 
 class SamplingEfficiency(Study):

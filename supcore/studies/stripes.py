@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from supcore.evaluation.predictions import Target
     from supcore.evaluation.study_job import StudyJob
     from supcore.perturbation import StereoPerturbation
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 # A shift of the stripes between the two views acts as an apparent disparity. This many shifts are tested, evenly spaced
 # over one period.

@@ -11,7 +11,7 @@ from supcore.evaluation.sup_names import SupName
 from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 _NAMES = {"type": "array", "uniqueItems": True, "items": {"type": "string", "pattern": "^[A-Za-z0-9_-]+$"}}
 COMMON_KEYS: dict[str, dict[str, Any]] = {
@@ -55,7 +55,7 @@ class StudyPlan:
     """The part of a study that is needed to plan the workflow: its settings, jobs, SUPs and figures.
 
     Subclasses override the attributes and methods that differ from the defaults. The argument ``plan`` of the methods
-    is the configuration, as a :class:`~supcore.workflow.planning.plan.Plan`.
+    is the configuration, as a :class:`~supcore.plan.plan.Plan`.
 
     Attributes:
         name: the name of the study in the configuration.

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from supcore.evaluation.conditions import Condition
     from supcore.evaluation.predictions import Target
     from supcore.evaluation.study_job import StudyJob
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 
 class Targeted(Study):

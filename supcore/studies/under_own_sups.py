@@ -9,7 +9,7 @@ from supcore.studies.base import Study
 from supcore.studies.study_plan import COMMON_KEYS
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 SOURCES = COMMON_KEYS["sources"] | {
     "description": "Sources whose strongest SUP is applied to every network. Each network is also evaluated under the "

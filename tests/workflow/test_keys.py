@@ -14,7 +14,7 @@ import yaml
 
 from supcore.cli.main import main as supcore
 from supcore.data.manifest import write_manifest
-from supcore.workflow.planning.configured_files import listed_pairs
+from supcore.plan.configured_files import listed_pairs
 from tests.workflow.conftest import REPOSITORY, SMOKE, TRAINING, Workspace, forked_snakemake
 
 pytestmark = pytest.mark.workflow

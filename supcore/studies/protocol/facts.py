@@ -23,8 +23,8 @@ from supcore.studies.protocol.frames import frames_in_words, share_frames, split
 from supcore.utils.files.package_files import portable_path
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
-    from supcore.workflow.planning.sup_sources import Source
+    from supcore.plan.plan import Plan
+    from supcore.plan.sup_sources import Source
 
 # The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]

@@ -13,7 +13,7 @@ from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.yaml_files import read_yaml
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 _RECIPE = "config/fallback.yaml"  # it has trained the included fallback
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from supcore.data.layouts import find_layout
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 # A caption lists at most this many ranges of frame numbers.
 _MOST_RANGES = 6

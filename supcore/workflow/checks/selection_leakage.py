@@ -9,8 +9,8 @@ import sys
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
+from supcore.plan.plan import Plan
 from supcore.utils.validation.plausibility import FailedCheck
-from supcore.workflow.planning.plan import Plan
 
 # The keys of a dataset that determine which pairs its splits are taken from.
 _PLACE = ("layout", "root", "layout_options", "exclude")

@@ -14,14 +14,14 @@ from supcore.evaluation.sup_names import check_tile, tile_size
 from supcore.networks.loading.building import check_network_options
 from supcore.networks.registry import NETWORKS
 from supcore.networks.spec.architecture import Architecture
+from supcore.plan.plan import Plan
+from supcore.plan.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
+from supcore.plan.sup_sources import CONTROLS, WAYS, Source, source_networks, way_of
 from supcore.utils.files.lookup import is_readable, is_readable_folder
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.validation.options import check_names
 from supcore.workflow.checks.selection_leakage import reporting_split
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
-from supcore.workflow.planning.sup_sources import CONTROLS, WAYS, Source, source_networks, way_of
 
 
 def check_plan(plan: Plan) -> None:

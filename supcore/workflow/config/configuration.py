@@ -7,6 +7,8 @@ from typing import Any
 
 from supcore.errors import SupError
 from supcore.evaluation.display_names import published_label
+from supcore.plan.configured_files import find_places
+from supcore.plan.plan import Plan
 from supcore.utils.files.lookup import is_readable
 from supcore.utils.files.package_files import resolve_path, shipped_file
 from supcore.utils.imports import make_own_code_importable
@@ -15,8 +17,6 @@ from supcore.workflow.config.experiments import Experiment
 from supcore.workflow.config.overridden import overridden_settings
 from supcore.workflow.config.precedence import prefer_own_settings
 from supcore.workflow.config.schema import check_config_files, complete_config
-from supcore.workflow.planning.configured_files import find_places
-from supcore.workflow.planning.plan import Plan
 
 logger = logging.getLogger(__name__)
 

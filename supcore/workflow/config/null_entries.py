@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.workflow.planning.recipes import SECTIONS, origins
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, WAYS, named_sources, source_networks, way_of
+from supcore.plan.recipes import SECTIONS, origins
+from supcore.plan.sup_sources import EACH_NETWORK, WAYS, named_sources, source_networks, way_of
 
 _LOG = logging.getLogger(__name__)
 

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from supcore.plan.plan import Plan
+from supcore.plan.sup_sources import EACH_NETWORK, OWN_KEYS, STEP_SIZE_KEYS, WAYS, way_of
 from supcore.utils.files.package_files import SHIPPED, portable_path
 from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.null_entries import Keys
-from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, OWN_KEYS, STEP_SIZE_KEYS, WAYS, way_of
 
 # Maps keys of `sups` to the more specific keys that override them for some epsilons or networks.
 _MORE_SPECIFIC = {

@@ -15,9 +15,9 @@ from typing import Any
 
 from supcore.attack.options import RULES_WITHOUT_ALPHA
 from supcore.errors import SupError
+from supcore.plan.sup_sources import STEP_SIZE_KEYS, WAYS, default_step_rule, way_of
 from supcore.utils.files.package_files import portable_path, shipped_file
 from supcore.utils.files.yaml_files import read_yaml
-from supcore.workflow.planning.sup_sources import STEP_SIZE_KEYS, WAYS, default_step_rule, way_of
 
 COMMAND_LINE = "--config"
 

@@ -18,6 +18,7 @@ from supcore.corruptions.rig_faults import is_rig
 from supcore.errors import SupError, known_names
 from supcore.evaluation.sup_names import canonical_size
 from supcore.networks.spec.architecture import Architecture
+from supcore.plan.recipes import refuse_removed_methods
 from supcore.studies import STUDIES, find_study
 from supcore.utils.files.yaml_files import blank_keys, check_size, read_yaml
 from supcore.utils.imports import is_import_path
@@ -25,7 +26,6 @@ from supcore.utils.validation.schema_violations import SchemaValidator, first_vi
 from supcore.workflow.config.null_entries import Keys, Removed, remove_dependents, remove_networks_without_weights
 from supcore.workflow.config.short_form import expand_networks
 from supcore.workflow.config.typed_values import read_as_yaml
-from supcore.workflow.planning.recipes import refuse_removed_methods
 
 # Sections in which an overlay can remove an entry by leaving its value blank. Other optional keys require `null`.
 REMOVABLE = (

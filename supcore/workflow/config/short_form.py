@@ -14,8 +14,8 @@ from supcore.data.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.weights import DEMO, DEMO_FOLDER, LazyRegistry, WeightsKind, named_weights
+from supcore.plan.sup_sources import EACH_NETWORK, source_networks, way_of
 from supcore.workflow.config.null_entries import Removed
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks, way_of
 
 _READING_KEYS = ("key", "prefix")
 

@@ -70,8 +70,8 @@ class Job:
     def _report_clean_errors(self, snakemake: Any, records: Any, left_images: list[str]) -> None:
         """Log the mean of the per-image ``records`` of ``evaluate_clean``, and stop if it contradicts the paper's."""
         # Imported here so that other jobs start faster.
+        from supcore.plan.plan import Plan
         from supcore.workflow.jobs.clean_errors import CleanEvaluation
-        from supcore.workflow.planning.plan import Plan
 
         names = snakemake.wildcards
         evaluation = CleanEvaluation(Plan(snakemake.config), names.dataset, names.network, names.weights, left_images)

@@ -12,8 +12,8 @@ from typing import Any
 import yaml
 
 from supcore.errors import NoGradientError, SupError
+from supcore.plan.sup_sources import EACH_NETWORK, source_networks, way_of
 from supcore.utils.files import read_json, write_json, write_text
-from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks, way_of
 
 # The subfolder of <results> in which jobs report networks without gradients.
 _NOTES = ".no_gradients"
@@ -21,7 +21,7 @@ _NOTES = ".no_gradients"
 
 def explain_and_note(snakemake: Any, error: NoGradientError) -> str:
     """Return the error message of a failed ``train_sup`` job, and save the settings that avoid the failure."""
-    from supcore.workflow.planning.plan import Plan  # imported here so that other jobs start faster
+    from supcore.plan.plan import Plan  # imported here so that other jobs start faster
 
     config = snakemake.config
     source = snakemake.wildcards.source

@@ -10,6 +10,7 @@ import pandas as pd
 
 from supcore import __version__
 from supcore.migrations.tables import missing_intervals
+from supcore.plan.plan import Plan
 from supcore.reporting.reproduction.image_errors import image_errors, usable
 from supcore.reporting.reproduction.published import PublishedResults, load_published
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
@@ -20,7 +21,6 @@ from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.provenance import mixed_backends, operator_backends
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.planning.paper import published_folder
-from supcore.workflow.planning.plan import Plan
 
 
 # ---- inputs ----------------------------------------------------------------------------------------------------------

@@ -13,6 +13,7 @@ from typing import Any
 
 from supcore.data.manifest import FILES, StereoSample, write_manifest
 from supcore.errors import SupError, UnreadableError
+from supcore.plan.configured_files import listed_pairs
 from supcore.utils.cache.hashing import HashCache, names_in
 from supcore.utils.cache.record import Files, Hashes
 from supcore.utils.cache.result import UNLISTED, Result
@@ -22,7 +23,6 @@ from supcore.utils.files.package_files import normalized_path, resolve_path
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.workflow.kinds.base import StereoKind
 from supcore.workflow.kinds.pair_hashes import pairs_hash, samples_of, selection_of
-from supcore.workflow.planning.configured_files import listed_pairs
 
 Rows = list[dict[str, str]]
 

@@ -12,11 +12,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from supcore.networks.spec.architecture import Architecture
+from supcore.plan.plan import Plan
 from supcore.utils.files import read_json
 from supcore.workflow.checks.gpu import usable_gpus
 from supcore.workflow.cluster.partitions import lists_gpus
 from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, has_gpu
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.snakemake_internals import Invocation
 
 

@@ -27,8 +27,8 @@ from supcore.errors import SupError, file_errors
 from supcore.networks.loading.pretrained import default_cache
 from supcore.networks.spec.resolution import planned_spec
 from supcore.networks.spec.weights import Weights, WeightsKind
+from supcore.plan.plan import Plan
 from supcore.utils.files.package_files import resolve_path
-from supcore.workflow.planning.plan import Plan
 
 # For each rule that unpacks a whole archive, a description of the contents and the archive's name in the registry.
 ARCHIVES = {

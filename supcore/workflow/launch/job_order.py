@@ -12,7 +12,7 @@ A SUP does not wait for other networks, so their failure does not block it under
 
 from typing import Any
 
-from supcore.workflow.planning.plan import Plan
+from supcore.plan.plan import Plan
 from supcore.workflow.snakemake_internals import Invocation
 
 

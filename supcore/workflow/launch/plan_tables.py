@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from supcore.attack.options import SCENE_BUDGETS
-from supcore.workflow.planning.plan import Plan, Row
+from supcore.plan.plan import Plan, Row
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
 

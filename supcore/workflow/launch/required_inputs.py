@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from supcore.errors import SupError
+from supcore.plan.configured_files import class_maps_lie_in, listed_pairs
+from supcore.plan.plan import Plan
 from supcore.utils.cache.kind import Kind
 from supcore.workflow.config.checks import missing_files
 from supcore.workflow.launch.downloads import MissingFilesError, Need, fetch_all, needed_checkpoint, needed_dataset
 from supcore.workflow.launch.skip_unavailable import ask_to_go_on, ask_to_keep_stored
-from supcore.workflow.planning.configured_files import class_maps_lie_in, listed_pairs
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
 
 # Maps each result type that reads a user's files to the configuration key that specifies their path.

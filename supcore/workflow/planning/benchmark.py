@@ -8,8 +8,8 @@ from typing import Any
 
 from supcore.benchmark.version import PROTOCOLS
 from supcore.evaluation.columns import OWN
-from supcore.workflow.planning.configured_files import file_content
-from supcore.workflow.planning.plan import Plan, Row
+from supcore.plan.configured_files import file_content
+from supcore.plan.plan import Plan, Row
 
 # Maps the name of each measurement condition, such as `seed`, to its value as text.
 Conditions = dict[str, str]

@@ -1,10 +1,10 @@
 """Select the SUPs of other sources that an attack with ``candidates: true`` compares, and continues if they win."""
 
 from supcore.evaluation.sup_names import epsilon_text
+from supcore.plan.plan import Plan, Row
+from supcore.plan.recipes import lineage
+from supcore.plan.sup_sources import Source
 from supcore.workflow.checks.selection_leakage import reporting_split
-from supcore.workflow.planning.plan import Plan, Row
-from supcore.workflow.planning.recipes import lineage
-from supcore.workflow.planning.sup_sources import Source
 
 
 def candidate_sups(plan: Plan, name: str, epsilon: float, seed: int) -> list[Row]:

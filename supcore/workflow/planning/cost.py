@@ -18,14 +18,14 @@ from supcore.attack.options import (
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
+from supcore.plan.plan import Plan
+from supcore.plan.recipes import ancestry
+from supcore.plan.sup_sources import Source
 from supcore.studies import StudyPlan
 from supcore.training.defaults import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tables import read_rows
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.recipes import ancestry
-from supcore.workflow.planning.sup_sources import Source
 
 # The timed step has a forward and a backward pass, and knows its clean predictions. Computing these, or the gradients
 # of the weights, is assumed to add this fraction of its time.

@@ -11,6 +11,7 @@ from typing import Any
 from supcore.attack.options import SCENE_BUDGETS
 from supcore.errors import SupError
 from supcore.evaluation.miniatures import find_miniature
+from supcore.plan.sup_sources import Source
 from supcore.utils.files.package_files import shipped_file
 from supcore.utils.files.tables import read_rows
 from supcore.workflow.planning.cost import (
@@ -20,7 +21,6 @@ from supcore.workflow.planning.cost import (
     sup_work,
 )
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.sup_sources import Source
 
 STEP_SIZE = (256, 640)  # (H, W) of the timed pair
 # Single-core seconds per prediction and per SUP step on one pair of STEP_SIZE, from tests/benchmarks/cpu_times.py.

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, prod
 
 from supcore.networks.spec.architecture import Architecture
+from supcore.plan.plan import Plan
 from supcore.workflow.planning.cost import sup_work
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.priorities import SLOW, TIMES
 
 _PIXELS = 256 * 640

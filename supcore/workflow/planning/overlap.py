@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.recipes import ancestry, lineage, origins
+from supcore.plan.plan import Plan
+from supcore.plan.recipes import ancestry, lineage, origins
 
 # The label of training pairs in the overlap table if `evaluation.held_out` is set. SUPs are then not evaluated on the
 # split that they were optimized on.

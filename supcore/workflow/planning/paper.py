@@ -10,11 +10,11 @@ from supcore.evaluation.display_names import published_label
 from supcore.evaluation.miniatures import find_miniature
 from supcore.evaluation.published.paper_frames import FRAMES
 from supcore.networks.spec.architecture import Architecture
+from supcore.plan.plan import Plan
+from supcore.plan.students import distilled_networks, finished_students
 from supcore.reporting.reproduction.published import TABLES, read_published
 from supcore.utils.files.package_files import resolve_path
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.students import distilled_networks, finished_students
 
 
 def published_folder(config: Mapping[str, Any]) -> Path:

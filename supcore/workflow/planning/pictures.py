@@ -1,8 +1,8 @@
 """Select the example scenes to draw, and the scene and figures for the overview page."""
 
 from supcore.networks.spec.weights import DEMO_FOLDER
+from supcore.plan.plan import Plan, Row
 from supcore.utils.files.package_files import portable_path
-from supcore.workflow.planning.plan import Plan, Row
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
 

@@ -6,9 +6,9 @@ A *study* is an analysis with its own result table, such as ``transfer`` or ``co
 from dataclasses import dataclass
 from functools import cached_property
 
+from supcore.plan.plan import Plan, Row
 from supcore.studies import STUDIES, Drawing, StudyPlan, find_study, study_path
 from supcore.utils.imports import code_of
-from supcore.workflow.planning.plan import Plan, Row
 
 
 @dataclass(frozen=True)

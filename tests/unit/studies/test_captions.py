@@ -10,6 +10,7 @@ from snakemake.utils import update_config
 
 from supcore import StereoPerturbation
 from supcore.evaluation import display_names
+from supcore.plan.plan import Plan
 from supcore.reporting.tabular.printed_protocol import with_protocol
 from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import find_study, make_study
@@ -19,7 +20,6 @@ from supcore.utils.files import sha256, write_json
 from supcore.workflow.planning.overlap import stated_overlaps
 from supcore.workflow.planning.paper import claimed_names
 from supcore.workflow.planning.pictures import featured_scene
-from supcore.workflow.planning.plan import Plan
 from tests.configurations import REPOSITORY, merged, planned
 from tests.unit.studies.rows import frame, row
 

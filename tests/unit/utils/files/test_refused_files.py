@@ -33,12 +33,12 @@ from supcore.data.manifest import StereoSample, read_manifest
 from supcore.errors import SupError, UnreadableError
 from supcore.networks import load_weights
 from supcore.perturbation import StereoPerturbation
+from supcore.plan.configured_files import declared_contents, file_content
 from supcore.utils.cache.hashing import HashCache
 from supcore.utils.cache.record import read_record
 from supcore.utils.files import write_text
 from supcore.utils.files.tensors import read_torch, write_tensors
 from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
-from supcore.workflow.planning.configured_files import declared_contents, file_content
 from tests.conftest import build_small
 from tests.refusal import check_line, check_refusal
 from tests.rehearsal.trees import write_kitti

@@ -7,9 +7,9 @@ import pytest
 import yaml
 
 from supcore.errors import SupError
+from supcore.plan.plan import Plan
 from supcore.workflow.config.configuration import read_plan
 from supcore.workflow.config.precedence import prefer_own_settings
-from supcore.workflow.planning.plan import Plan
 from tests.configurations import REPOSITORY, merged
 
 BUNDLED = ["config.yaml", "real.yaml", "paper_psmnet.yaml", "robust_design.yaml", "benchmark.yaml"]

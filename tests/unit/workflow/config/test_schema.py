@@ -81,7 +81,7 @@ def test_given_values_stay_and_are_not_another_configuration_s_defaults():
 
 def test_planning_does_not_import_pytorch():
     """It costs more than planning itself, and every job plans again."""
-    modules = "plan, planned_studies, paper, overlap"
+    modules = "planned_studies, paper, overlap"
     code = f"import sys, supcore.workflow.upgrade; from supcore.workflow.planning import {modules}; print(*sys.modules)"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert not {"torch", "cv2", "scipy", "pandas"} & set(loaded)

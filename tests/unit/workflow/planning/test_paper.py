@@ -6,10 +6,10 @@ import shutil
 import pytest
 
 from supcore.errors import SupError
+from supcore.plan.plan import Plan
 from supcore.reporting.reproduction.comparison import compare
 from supcore.reporting.reproduction.published import load_published
 from supcore.workflow.planning.paper import TABLES, claimed_names, finetuned_otherwise, paper_cells, paper_plots
-from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from tests.configurations import CONFIG, REPOSITORY, merged, planned
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from supcore.workflow.planning.recipes import start_of
+from supcore.plan.recipes import start_of
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 # The recipe keys that must match for two distilled networks to differ only in their architectures.
 _SCHEDULE = ("teacher", "features", "datasets", "image_size", "crop_size", "batch", "steps", "epochs", "optimizer")

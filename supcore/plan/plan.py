@@ -24,12 +24,11 @@ from supcore.networks.spec.architecture import Architecture
 from supcore.networks.spec.known_files import recognize_by_hash
 from supcore.networks.spec.resolution import resolve
 from supcore.networks.spec.weights import LazyRegistry, configured_weights
-from supcore.utils.files.package_files import SHIPPED, resolve_path, shipped_file
-from supcore.workflow.planning.configured_files import declared_contents, file_content, onnx_content, saved_options
-from supcore.workflow.planning.own_attacks import own_attack
-from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
-from supcore.workflow.planning.stand_ins import stand_ins
-from supcore.workflow.planning.sup_sources import (
+from supcore.plan.configured_files import declared_contents, file_content, onnx_content, saved_options
+from supcore.plan.own_attacks import own_attack
+from supcore.plan.recipes import SECTIONS, origins, start_of
+from supcore.plan.stand_ins import stand_ins
+from supcore.plan.sup_sources import (
     CONTROLS,
     EACH_NETWORK,
     Source,
@@ -37,6 +36,7 @@ from supcore.workflow.planning.sup_sources import (
     source_networks,
     source_settings,
 )
+from supcore.utils.files.package_files import SHIPPED, resolve_path, shipped_file
 
 # The wildcard values that a rule substitutes into one path.
 Row = dict[str, Any]
@@ -445,7 +445,7 @@ class Plan:
         return {"breadth": breadth}
 
     def sources_made_by(self, way: str) -> list[str]:
-        """Return the sources that use ``way``, one of :data:`~supcore.workflow.planning.sup_sources.WAYS`."""
+        """Return the sources that use ``way``, one of :data:`~supcore.plan.sup_sources.WAYS`."""
         return [name for name in self.sources if self.source(name).made_by == way]
 
     def source_size(self, source: str) -> list[int]:

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from supcore.plan.configured_files import file_content, find_places
+from supcore.plan.plan import Plan
 from supcore.utils.files.package_files import SHIPPED, portable_path, resolve_path
-from supcore.workflow.planning.configured_files import file_content, find_places
-from supcore.workflow.planning.plan import Plan
 
 WEIGHTS = "resources/demo_weights/psmnet.safetensors"
 

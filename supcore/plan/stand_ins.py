@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from supcore.evaluation.miniatures import find_miniature
-from supcore.workflow.planning.students import distilled_networks, finished_students
+from supcore.plan.students import distilled_networks, finished_students
 
 if TYPE_CHECKING:
-    from supcore.workflow.planning.plan import Plan
+    from supcore.plan.plan import Plan
 
 
 def stand_ins(plan: Plan) -> dict[str, str]:

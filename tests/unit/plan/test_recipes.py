@@ -3,9 +3,9 @@
 import pytest
 
 from supcore.errors import SupError
+from supcore.plan.recipes import lineage
 from supcore.workflow.config.configuration import checked_plan
 from supcore.workflow.planning.overlap import stated_overlaps, used_pairs, used_recipes
-from supcore.workflow.planning.recipes import lineage
 from tests.configurations import CONFIG, changed, planned
 
 TRAINING, TRAINED = CONFIG["training"]["recipe"], "networks.psmnet.weights.trained"

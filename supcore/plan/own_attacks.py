@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from supcore.errors import SupError
+from supcore.plan.configured_files import declared_contents
 from supcore.utils.imports import is_import_path
 from supcore.utils.imports.source_files import planned_code
-from supcore.workflow.planning.configured_files import declared_contents
 
 
 def own_attack(source: str, own_keys: Mapping[str, Any]) -> dict[str, Any]:
