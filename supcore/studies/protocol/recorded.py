@@ -105,6 +105,8 @@ def _made(provenance: Mapping[str, Any], sup: Path) -> dict[str, Any]:
     if "function" in attack:
         return facts | {"method": f"{Path(attack['function']).name}({_entries(attack['options'])})", "selects": True}
 
+    if attack.get("steps"):  # in case the history has been deleted
+        facts["steps"] = attack["steps"]
     with suppress(*_UNREADABLE):
         facts["steps"] = settings.get("effort", {}).get("steps") or int(_history(sup)["step"].max())
     if "stripes" in attack:
