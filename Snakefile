@@ -7,7 +7,6 @@ import sys
 import warnings
 
 from snakemake.exceptions import WorkflowError
-from snakemake.logging import logger
 from snakemake.utils import min_version
 
 min_version("9.22")
@@ -24,21 +23,17 @@ conda: "envs/planning.yaml"
 try:
     import supcore.workflow.config.configuration
     from supcore.utils.files.package_files import SHIPPED, resolve_path
-    from supcore.workflow.launch.preparation import Preparation
-    from supcore.workflow.snakemake_internals import Invocation, untested_version
+    from supcore.utils.process.terminal_isolation import prepare_process
+    from supcore.workflow.snakemake_internals import Invocation
 except ModuleNotFoundError as error:
     raise WorkflowError(
         f"the workflow requires supcore and its dependencies, but {error.name} is missing; in the repository, "
         "add `--sdm conda`, run `pip install '.[workflow]'`, or run `make demo`, which installs them into .venv"
     ) from None
 
-# The current Snakemake invocation: its command-line options, output folders and jobs.
+# The current Snakemake invocation: its configuration files and output folders.
 CALL = Invocation(workflow)
-if CALL.is_main and untested_version():
-    logger.warning(
-        f"This workflow is not tested with Snakemake {untested_version()}; "
-        "if it reruns finished jobs, use the version that supcore[workflow] installs"
-    )
+prepare_process()  # needed under plain `snakemake` and on cluster nodes, which bypass the supcore CLI
 
 # When Snakemake 9.27 writes a report after a run, it never awaits the coroutines that compute input sizes. Suppress the
 # warning that Python would print about them.
@@ -98,20 +93,9 @@ include: f"{TOP}/rules/report.smk"
 rule all:
     default_target: True
     input:
-        DEFAULT_RESULTS,
+        stamped(results=DEFAULT_RESULTS),
     message:
         "All results"
 
 
 include: f"{TOP}/rules/aliases.smk"
-
-
-CALL.apply_site_resources(uses_gpus=bool(GPUS))
-
-# Work that happens outside of jobs: validation, downloads before the first job, and console messages.
-PREPARATION = Preparation(CALL, PLANNER, STUDIES, kept_errors, CLASS_MAPS, DEVICE_NOTE)
-CALL.after_planning(PREPARATION.after_planning)
-
-
-onstart:
-    PREPARATION.before_jobs()

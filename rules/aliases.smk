@@ -1,18 +1,27 @@
-# Accept a target under results/ even if this configuration writes it to another folder. These rules must be defined
-# after all others, because they depend on which files the other rules produce.
+# Accept the main results as targets under results/, even if this configuration writes them to another folder.
 
-from supcore.workflow.launch.targets import find_targets
+ALIASED = [
+    *EVERYTHING,
+    *expand("<results>/tables/{name}.csv", name=["transfer", "cost", "contrasts"]),
+    "<results>/bundle.zip",
+    *records_of("transfer"),
+    *files(SUP, PLAN.all_sups),
+    *(
+        f"<shared>/weights/{name}/{weights}.safetensors"
+        for name, weights in PLAN.used_weights
+    ),
+]
 
-TARGETS_ELSEWHERE = find_targets(
-    CALL.arguments, folders=(RESULTS, SHARED), is_made=CALL.has_rule_for
-)
-
-for asked, place in TARGETS_ELSEWHERE.items():
+for path in dict.fromkeys(ALIASED if CALL.is_main else []):
+    asked = path.replace("<results>", "results").replace("<shared>", "results")
+    # With the prefix of a module, `results/` may belong to another workflow.
+    if CALL.place(path) == asked or CALL.place(asked) != asked:
+        continue
 
     rule:
         name:
             asked
         input:
-            place,
+            stamped(result=path),
         message:
-            f"{asked} is located at {place} in this configuration"
+            f"{asked} is located at {CALL.place(path)} in this configuration"

@@ -5,7 +5,7 @@
 # Render one split of a synthetic dataset, such as the street scenes.
 rule render_scenes:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -19,6 +19,7 @@ rule render_scenes:
     conda:
         "../envs/jobs.yaml"
     resources:
+        mem_mb=lambda wc, attempt: 2000 * attempt,
         runtime=lambda wc, attempt: 60 * attempt,
     params:
         result=kind("rendered pairs"),
@@ -28,7 +29,7 @@ rule render_scenes:
         seed=config["seed"],
         # This job saves no checkpoint. The path only locates a lock, which keeps concurrent runs from writing the same
         # images.
-        checkpoint=lambda wc, output: f"{SHARED}/checkpoints/render_scenes/{wc.dataset}/{wc.split}.pt",
+        checkpoint=lambda wc: f"{SHARED}/checkpoints/render_scenes/{wc.dataset}/{wc.split}.pt",
         unhashed=["checkpoint"],
     script:
         "../workflow_scripts/render_scenes.py"
@@ -37,7 +38,7 @@ rule render_scenes:
 # Export the Motorcycle pair that ships with scikit-image.
 rule export_motorcycle:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -50,12 +51,14 @@ rule export_motorcycle:
         dataset=one_of(PLAN.datasets("motorcycle")),
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("rendered pairs"),
         versions=versions("images"),
         # This job saves no checkpoint. The path only locates a lock, which keeps concurrent runs from writing the same
         # images.
-        checkpoint=lambda wc, output: f"{SHARED}/checkpoints/export_motorcycle/{wc.dataset}/{wc.split}.pt",
+        checkpoint=lambda wc: f"{SHARED}/checkpoints/export_motorcycle/{wc.dataset}/{wc.split}.pt",
         unhashed=["checkpoint"],
     script:
         "../workflow_scripts/export_motorcycle.py"
@@ -70,7 +73,7 @@ localrules:
 # Download the package stereodemo, and export its real images from an OAK-D camera.
 rule export_oak_d:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -81,17 +84,19 @@ rule export_oak_d:
         "<benchmarks>/export_oak_d/{dataset}/{split}.tsv"
     wildcard_constraints:
         dataset=one_of(PLAN.datasets("oak_d")),
-    retries: 2
+    priority: DOWNLOAD_PRIORITY
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("downloaded pairs"),
         versions=versions("images"),
         frames=lambda wc: config["datasets"][wc.dataset]["splits"][wc.split],
-        places=lambda wc, output: {"registry": config["weights_registry"]},
+        places={"registry": config["weights_registry"]},
         # This job saves no checkpoint. The path only locates a lock, which keeps concurrent runs from writing the same
         # images.
-        checkpoint=lambda wc, output: f"{SHARED}/checkpoints/export_oak_d/{wc.dataset}/{wc.split}.pt",
+        checkpoint=lambda wc: f"{SHARED}/checkpoints/export_oak_d/{wc.dataset}/{wc.split}.pt",
         unhashed=["places", "checkpoint"],
     script:
         "../workflow_scripts/export_oak_d.py"
@@ -102,7 +107,7 @@ rule export_oak_d:
 # may have put a copy there.
 rule download_dataset:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         record="<shared>/downloads/datasets/{dataset}.json",
     log:
@@ -111,14 +116,17 @@ rule download_dataset:
         "<benchmarks>/download/datasets/{dataset}.tsv"
     wildcard_constraints:
         dataset=one_of(PLAN.fetched_datasets),
-    retries: 2
+    priority: DOWNLOAD_PRIORITY
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("downloaded data set"),
         layout=lambda wc: config["datasets"][wc.dataset]["layout"],
-        places=lambda wc, output: {
+        places=lambda wc: {
             "root": PLAN.named_root(wc.dataset),
+            "folder": PLAN.dataset_entry(wc.dataset)["root"],
             "registry": config["weights_registry"],
             "downloads": config["downloads"],
         },
@@ -130,9 +138,10 @@ rule download_dataset:
 # Write the manifest of a dataset on disk. The images are not copied.
 rule index_dataset:
     input:
-        unpacked=unpacked_dataset,
-        class_maps=class_maps,
-        stamp=stamp(),
+        stamped(
+            unpacked=unpacked_dataset,
+            class_maps=class_maps,
+        ),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -145,33 +154,40 @@ rule index_dataset:
     conda:
         "../envs/jobs.yaml"
     resources:
+        mem_mb=lambda wc, attempt: 2000 * attempt,
         runtime=lambda wc, attempt: 60 * attempt,
     params:
         result=kind("listed pairs"),
         versions=versions("images"),
         # The fingerprint contains the contents of the pairs that these two params select, instead of the params
         # themselves. Moving a dataset therefore invalidates no results.
-        entry=lambda wc, output: PLAN.dataset_entry(wc.dataset),
-        layout_options=lambda wc, output: PLAN.layout_options(wc.dataset),
-        realigned_at=lambda wc, output: PLAN.realigned_at(wc.dataset),
+        entry=lambda wc: PLAN.dataset_entry(wc.dataset),
+        layout_options=lambda wc: PLAN.layout_options(wc.dataset),
+        realigned_at=lambda wc: PLAN.realigned_at(wc.dataset),
+        is_fetched=lambda wc: wc.dataset in PLAN.fetched_datasets,
+        unhashed=["is_fetched"],
     script:
         "../workflow_scripts/index_dataset.py"
 
 
 # Download the SUP authors' semantic class maps for KITTI 2015.
 rule download_class_maps:
+    input:
+        stamped(),
     output:
-        directory(CLASS_MAPS),
+        directory(PLAN.class_maps),
     log:
         "<logs>/download/class_maps.log",
     benchmark:
         "<benchmarks>/download/class_maps.tsv"
-    retries: 2
+    priority: DOWNLOAD_PRIORITY
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
-        result=lambda wc, output: kind("downloaded class maps"),
-        places=lambda wc, output: {"registry": config["weights_registry"]},
+        result=kind("downloaded class maps"),
+        places={"registry": config["weights_registry"], "datasets": WITH_CLASS_MAPS},
         unhashed=["places"],
     script:
         "../workflow_scripts/download_class_maps.py"

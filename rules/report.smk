@@ -1,18 +1,19 @@
 # Rules for the benchmark, the HTML pages, the collected provenance, the shareable archive and the cost estimate.
 
-from supcore.workflow.launch.skip_unavailable import left_out
+from supcore.workflow.jobs.detours import left_out
 
 
 # Benchmark one network as `supcore benchmark` does. row.json is its leaderboard entry. The rule runs only if the
 # configuration key `benchmark` specifies a protocol, as in config/benchmark.yaml.
 rule benchmark_network:
     input:
-        training_manifest=manifest(config["sups"]["training"]),
-        training_images=rendered_images(config["sups"]["training"]),
-        manifest=lambda wc: manifest(reported(wc.dataset)),
-        images=lambda wc: rendered_images(reported(wc.dataset)),
-        weights="<shared>/weights/{network}/{weights}.safetensors",
-        stamp=stamp(),
+        stamped(
+            training_manifest=manifest(config["sups"]["training"]),
+            training_images=rendered_images(config["sups"]["training"]),
+            manifest=lambda wc: manifest(reported(wc.dataset)),
+            images=lambda wc: rendered_images(reported(wc.dataset)),
+            weights="<shared>/weights/{network}/{weights}.safetensors",
+        ),
     output:
         row="<results>/leaderboard/{dataset}/{network}/{weights}/row.json",
         provenance="<results>/leaderboard/{dataset}/{network}/{weights}/provenance.json",
@@ -25,9 +26,7 @@ rule benchmark_network:
         "../envs/jobs.yaml"
     threads: NETWORK_CPUS
     resources:
-        gpu=GPUS,
-        attempt=attempt_number,
-        mem_mb=lambda wc, attempt: NETWORK_MB * attempt,
+        **NETWORK_JOB,
         runtime=lambda wc, attempt: 120 * attempt,
     params:
         result=kind("errors"),
@@ -41,7 +40,7 @@ rule benchmark_network:
         ),
         is_sequence=lambda wc: wc.dataset in sequence_datasets(PLAN),
         # The checkpoint saves the finished attacks, so that an interrupted job can resume.
-        checkpoint=lambda wc, output: (
+        checkpoint=lambda wc: (
             f"{RESULTS}/checkpoints/benchmark_network/{wc.dataset}/{wc.network}/{wc.weights}.pt"
         ),
         unhashed=["checkpoint"],
@@ -58,9 +57,10 @@ BENCHMARK_ROWS = files(
 # with others. The ranking uses the benchmark entries if the run computes them, and the transfer table otherwise.
 rule leaderboard:
     input:
-        rows=BENCHMARK_ROWS,
-        transfer=[] if BENCHMARK_ROWS else "<results>/tables/transfer.csv",
-        stamp=stamp(),
+        stamped(
+            rows=BENCHMARK_ROWS,
+            transfer=[] if BENCHMARK_ROWS else "<results>/tables/transfer.csv",
+        ),
     output:
         json="<results>/leaderboard.json",
         page=report(
@@ -75,6 +75,8 @@ rule leaderboard:
         "<benchmarks>/pages/leaderboard.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         versions=versions("figures"),
         mode=config["mode"],
@@ -93,44 +95,48 @@ rule leaderboard:
 # scene in FEATURED under that SUP. Both are omitted if FEATURED is empty, because no source attacks an evaluated network.
 rule landing_page:
     input:
-        # The per-image metrics, which determine the pairs to show.
-        clean=files(
-            "<results>/evaluations/{dataset}/{network}/{weights}/clean.csv", FEATURED
+        stamped(
+            # The per-image metrics, which determine the pairs to show.
+            clean=files(
+                "<results>/evaluations/{dataset}/{network}/{weights}/clean.csv",
+                FEATURED,
+            ),
+            attacked=files(
+                "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.csv",
+                FEATURED,
+            ),
+            # The figures of the pairs with the median and the largest error, and the preview of the SUP.
+            scene=[
+                f"<results>/figures/{scene_figures(scene)['median']}.png"
+                for scene in FEATURED
+            ],
+            worst=[
+                f"<results>/figures/{scene_figures(scene)['worst']}.png"
+                for scene in FEATURED
+            ],
+            preview=files(
+                "<shared>/sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/preview.png",
+                [PLAN.strongest_sup(scene["source"]) for scene in FEATURED],
+            ),
+            # The optimization curves. The page shows them only if at least one history has more than one row.
+            histories=HISTORIES["sup_curves"].values(),
+            curves=(
+                ["<results>/figures/sup_curves.png"] if HISTORIES["sup_curves"] else []
+            ),
+            # The tables and figures that the page shows in every run.
+            transfer="<results>/tables/transfer.csv",
+            comparison="<results>/tables/paper_comparison.csv",
+            claims="<results>/tables/claims.csv",
+            heatmap="<results>/figures/transfer_heatmap_ground_truth.png",
+            paper="<results>/figures/paper_summary.png",
+            resists=expand("<results>/figures/{name}.png", name=RESISTING),
+            # The errors under rig faults, and one figure per dataset.
+            reads=expand("<results>/tables/{name}.csv", name=TOLERANCE_READS),
+            rig=expand(
+                "<results>/figures/{name}.png",
+                name=STUDIES.figures.get("rig_tolerance", []),
+            ),
         ),
-        attacked=files(
-            "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.csv",
-            FEATURED,
-        ),
-        # The figures of the pairs with the median and the largest error, and the preview of the SUP.
-        scene=[
-            f"<results>/figures/{scene_figures(scene)['median']}.png"
-            for scene in FEATURED
-        ],
-        worst=[
-            f"<results>/figures/{scene_figures(scene)['worst']}.png"
-            for scene in FEATURED
-        ],
-        preview=files(
-            "<shared>/sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/preview.png",
-            [PLAN.strongest_sup(scene["source"]) for scene in FEATURED],
-        ),
-        # The optimization curves. The page shows them only if at least one history has more than one row.
-        histories=HISTORIES["sup_curves"].values(),
-        curves=["<results>/figures/sup_curves.png"] if HISTORIES["sup_curves"] else [],
-        # The tables and figures that the page shows in every run.
-        transfer="<results>/tables/transfer.csv",
-        comparison="<results>/tables/paper_comparison.csv",
-        claims="<results>/tables/claims.csv",
-        heatmap="<results>/figures/transfer_heatmap_ground_truth.png",
-        paper="<results>/figures/paper_summary.png",
-        resists=expand("<results>/figures/{name}.png", name=RESISTING),
-        # The errors under rig faults, and one figure per dataset.
-        reads=expand("<results>/tables/{name}.csv", name=TOLERANCE_READS),
-        rig=expand(
-            "<results>/figures/{name}.png",
-            name=STUDIES.figures.get("rig_tolerance", []),
-        ),
-        stamp=stamp(),
     output:
         page=report(
             "<results>/index.html",
@@ -145,6 +151,8 @@ rule landing_page:
         "<benchmarks>/pages/landing_page.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("summary"),
         versions=versions("figures"),
@@ -196,6 +204,8 @@ if not PLAN.sources:
             "<benchmarks>/pages/studies_page.tsv"
         conda:
             "../envs/jobs.yaml"
+        resources:
+            **SMALL_JOB,
         params:
             result=kind("summary"),
             versions=versions("figures"),
@@ -217,8 +227,7 @@ if not PLAN.sources:
 # Collect the provenance records of all results in one file.
 rule collect_provenance:
     input:
-        records=provenance_files(),
-        stamp=stamp(),
+        stamped(records=provenance_files()),
     output:
         "<results>/provenance.json",
     log:
@@ -227,6 +236,8 @@ rule collect_provenance:
         "<benchmarks>/tables/provenance.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     script:
         "../workflow_scripts/collect_provenance.py"
 
@@ -234,8 +245,7 @@ rule collect_provenance:
 # On demand: pack the results into one archive for safekeeping or sharing. Stereo pairs and weights are not included.
 rule bundle:
     input:
-        results=[*EVERYTHING, *files(SUP, PLAN.all_sups), *provenance_files()],
-        stamp=stamp(),
+        stamped(results=[*EVERYTHING, *files(SUP, PLAN.all_sups), *provenance_files()]),
     output:
         "<results>/bundle.zip",
     log:
@@ -244,6 +254,8 @@ rule bundle:
         "<benchmarks>/pages/bundle.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         configuration=config,
     script:
@@ -258,13 +270,15 @@ localrules:
 # files that later runs can reuse.
 rule store_results:
     input:
-        DEFAULT_RESULTS if EXPERIMENT else [],
+        stamped(results=DEFAULT_RESULTS if EXPERIMENT else []),
     log:
         "<logs>/store_results.log",
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
-        places=lambda wc, output: {"results": RESULTS, "shared": SHARED},
+        places={"results": RESULTS, "shared": SHARED},
         unhashed=["places"],
     script:
         "../workflow_scripts/store_results.py"
@@ -273,7 +287,7 @@ rule store_results:
 # On demand: estimate the GPU hours that the configuration requires. The estimate does not depend on any result.
 rule estimate_cost:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         table="<results>/tables/cost.csv",
     log:
@@ -282,6 +296,8 @@ rule estimate_cost:
         "<benchmarks>/tables/cost.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         versions=versions("tables"),
         times=file_content("resources/step_times.csv"),

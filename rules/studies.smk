@@ -30,11 +30,12 @@ if TRANSFER_PAIRS != REPORTED_PAIRS:
 # Check for data leakage: find reported frames that were also used to optimize or select SUPs, or to train networks.
 rule find_overlap:
     input:
-        roles=[manifest(split) for split in splits(USED_PAIRS.values())],
-        reported=[manifest(split) for split in splits(REPORTED_PAIRS)],
-        images=images_of(splits([*USED_PAIRS.values(), *REPORTED_PAIRS])),
-        sups=LOCAL_SUP_FILES,
-        stamp=stamp(),
+        stamped(
+            roles=[manifest(split) for split in splits(USED_PAIRS.values())],
+            reported=[manifest(split) for split in splits(REPORTED_PAIRS)],
+            images=images_of(splits([*USED_PAIRS.values(), *REPORTED_PAIRS])),
+            sups=LOCAL_SUP_FILES,
+        ),
     output:
         table=report(
             "<results>/tables/overlap.csv",
@@ -49,6 +50,7 @@ rule find_overlap:
     conda:
         "../envs/jobs.yaml"
     resources:
+        mem_mb=lambda wc, attempt: 2000 * attempt,
         runtime=lambda wc, attempt: 60 * attempt,
     params:
         result=kind("view of pairs"),
@@ -63,11 +65,12 @@ rule find_overlap:
 
 use rule find_overlap as find_transfer_overlap with:
     input:
-        roles=[manifest(split) for split in splits(USED_PAIRS.values())],
-        reported=[manifest(split) for split in splits(TRANSFER_PAIRS)],
-        images=images_of(splits([*USED_PAIRS.values(), *TRANSFER_PAIRS])),
-        sups=LOCAL_SUP_FILES,
-        stamp=stamp(),
+        stamped(
+            roles=[manifest(split) for split in splits(USED_PAIRS.values())],
+            reported=[manifest(split) for split in splits(TRANSFER_PAIRS)],
+            images=images_of(splits([*USED_PAIRS.values(), *TRANSFER_PAIRS])),
+            sups=LOCAL_SUP_FILES,
+        ),
     output:
         table="<results>/tables/transfer_overlap.csv",
     log:
@@ -88,12 +91,13 @@ use rule find_overlap as find_transfer_overlap with:
 # ranking.csv condenses it to one row per network.
 rule study_table:
     input:
-        records=study_records,
-        reads=lambda wc: expand(
-            "<results>/tables/{name}.csv", name=STUDIES.by_name[wc.study].reads
+        stamped(
+            records=study_records,
+            reads=lambda wc: expand(
+                "<results>/tables/{name}.csv", name=STUDIES.by_name[wc.study].reads
+            ),
+            overlap=lambda wc: [TRANSFER_OVERLAP] if wc.study == "transfer" else [],
         ),
-        overlap=lambda wc: [TRANSFER_OVERLAP] if wc.study == "transfer" else [],
-        stamp=stamp(),
     output:
         table="<results>/tables/{study}.csv",
         markdown=report(
@@ -130,7 +134,7 @@ rule study_table:
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),
         # `shared` lists the folders in which the job looks for SUP headers. The SUPs are not declared as inputs.
-        places=lambda wc, output: {
+        places=lambda wc: {
             "stored": stored_table(wc.study),
             "shared": [SHARED, *map(str, PLAN._stored_runs)],
         },
@@ -178,6 +182,8 @@ for study, figures in STUDIES.figures.items():
             f"<benchmarks>/figures/{study}.tsv"
         conda:
             "../envs/jobs.yaml"
+        resources:
+            **SMALL_JOB,
         params:
             result=kind("summary"),
             versions=versions("figures"),
@@ -199,13 +205,14 @@ CLAIMED_RUN = claimed_run(PLAN)
 # Compare every number and claim of the paper with the measurements of this run.
 rule paper_comparison:
     input:
-        tables=expand("<results>/tables/{study}.csv", study=STUDIES.by_name),
-        pairs=[manifest(split) for split in splits(REPORTED_PAIRS)],
-        transfer=records_of("transfer"),
-        corruptions=records_of("corruptions"),
-        # The benchmark entries are needed only for the claims about fine-tuning.
-        rows=lambda wc: BENCHMARK_ROWS if CLAIMED_RUN["tuned"] else [],
-        stamp=stamp(),
+        stamped(
+            tables=expand("<results>/tables/{study}.csv", study=STUDIES.by_name),
+            pairs=[manifest(split) for split in splits(REPORTED_PAIRS)],
+            transfer=records_of("transfer"),
+            corruptions=records_of("corruptions"),
+            # The benchmark entries are needed only for the claims about fine-tuning.
+            rows=lambda wc: BENCHMARK_ROWS if CLAIMED_RUN["tuned"] else [],
+        ),
     output:
         table=report(
             "<results>/tables/paper_comparison.csv",
@@ -226,6 +233,8 @@ rule paper_comparison:
         "<benchmarks>/tables/paper_comparison.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("summary"),
         versions=versions("tables"),
@@ -250,10 +259,11 @@ rule paper_comparison:
 # the underlying per-image metrics. Request the table by its path.
 rule contrasts:
     input:
-        transfer=records_of("transfer"),
-        corruptions=records_of("corruptions"),
-        rows=lambda wc: BENCHMARK_ROWS,
-        stamp=stamp(),
+        stamped(
+            transfer=records_of("transfer"),
+            corruptions=records_of("corruptions"),
+            rows=lambda wc: BENCHMARK_ROWS,
+        ),
     output:
         table="<results>/tables/contrasts.csv",
         errors="<results>/tables/image_errors.csv",
@@ -263,6 +273,8 @@ rule contrasts:
         "<benchmarks>/tables/contrasts.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         versions=versions("tables"),
         contrasts=lambda wc: contrasted_names(PLAN),
@@ -273,9 +285,10 @@ rule contrasts:
 # Redraw the paper's line plots with this run's numbers, and draw the paper's main result next to that of this run.
 rule paper_figures:
     input:
-        transfer="<results>/tables/transfer.csv",
-        comparison="<results>/tables/paper_comparison.csv",
-        stamp=stamp(),
+        stamped(
+            transfer="<results>/tables/transfer.csv",
+            comparison="<results>/tables/paper_comparison.csv",
+        ),
     output:
         pdf="<results>/figures/paper_summary.pdf",
         png=report(
@@ -301,6 +314,8 @@ rule paper_figures:
         "<benchmarks>/figures/paper.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("summary"),
         versions=versions("figures"),
@@ -316,7 +331,7 @@ rule paper_figures:
 # On demand: redraw the paper's plots from its published numbers alone, without running a network.
 rule published_figures:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         directory("<results>/figures/published"),
     log:
@@ -325,6 +340,8 @@ rule published_figures:
         "<benchmarks>/figures/published.tsv"
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         versions=versions("figures"),
         published=PUBLISHED,
@@ -335,9 +352,10 @@ rule published_figures:
 # Plot the optimization curves of the SUPs with the largest epsilon, or the training curves of the networks.
 rule training_curves:
     input:
-        histories=lambda wc: HISTORIES[wc.curves].values(),
-        sups=sups_of_curves,
-        stamp=stamp(),
+        stamped(
+            histories=lambda wc: HISTORIES[wc.curves].values(),
+            sups=sups_of_curves,
+        ),
     output:
         pdf="<results>/figures/{curves}.pdf",
         png=report(
@@ -355,6 +373,8 @@ rule training_curves:
         curves=one_of(CURVES),
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("summary"),
         versions=versions("figures"),

@@ -5,7 +5,7 @@
 # Convert a local weights file (the key `bundled`), which either ships with the library or belongs to the user.
 rule bundled_weights:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         provenance="<shared>/weights/{network}/{weights}.json",
@@ -17,11 +17,13 @@ rule bundled_weights:
         weights=weights_of_kind("bundled"),
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("user's weights"),
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
-        places=lambda wc, output: {
+        places=lambda wc: {
             "file": weights_entry(wc)["bundled"],
             "image_unit": IMAGE_UNIT,
         },
@@ -41,7 +43,7 @@ localrules:
 # Download a pretrained checkpoint in its original format.
 rule download_weights:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         "<shared>/downloads/{network}/{weights}.checkpoint",
     log:
@@ -50,15 +52,17 @@ rule download_weights:
         "<benchmarks>/download/{network}/{weights}.tsv"
     wildcard_constraints:
         weights=weights_of_kind("registry", "hub"),
-    retries: 2
+    priority: DOWNLOAD_PRIORITY
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("downloaded weights"),
         # The download is repeated if the registry entry changes, or if a local file that the entry refers to changes.
         content=lambda wc: released_weights_entry(wc).plain(),
         own_content=own_checkpoint,
-        places=lambda wc, output: {
+        places=lambda wc: {
             "sha256": released_weights_entry(wc).sha256,
             "registry": config["weights_registry"],
             "network": PLAN.built(wc.network, wc.weights),
@@ -74,7 +78,7 @@ rule download_weights:
 # called pretrained.checkpoint, so that users do not mistake it for the fine-tuned weights.
 use rule download_weights as download_pretrained with:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         "<shared>/downloads/{network}/{weights}/pretrained.checkpoint",
 
@@ -82,8 +86,7 @@ use rule download_weights as download_pretrained with:
 # Convert a downloaded checkpoint to this workflow's format.
 rule released_weights:
     input:
-        checkpoint=downloaded_checkpoint,
-        stamp=stamp(),
+        stamped(checkpoint=downloaded_checkpoint),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         provenance="<shared>/weights/{network}/{weights}.json",
@@ -95,13 +98,15 @@ rule released_weights:
         weights=weights_of_kind("registry", "hub"),
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("converted weights"),
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
         parameters=lambda wc: released_weights_entry(wc).parameters,
         difference=weights_difference,
-        places=lambda wc, output: {"image_unit": IMAGE_UNIT},
+        places={"image_unit": IMAGE_UNIT},
         unhashed=["places"],
     script:
         "../workflow_scripts/convert_weights.py"
@@ -110,13 +115,14 @@ rule released_weights:
 # Train a network with a recipe from the configuration section `training`.
 rule train_stereo:
     input:
-        training=training_manifests,
-        validation=validation_manifests,
-        images=training_images,
-        start=starting_weights,
-        teacher=lambda wc: weights_in_recipe(wc, "teacher"),
-        features=lambda wc: weights_in_recipe(wc, "features"),
-        stamp=stamp(),
+        stamped(
+            training=training_manifests,
+            validation=validation_manifests,
+            images=training_images,
+            start=starting_weights,
+            teacher=lambda wc: weights_in_recipe(wc, "teacher"),
+            features=lambda wc: weights_in_recipe(wc, "features"),
+        ),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         history="<shared>/weights/{network}/{weights}.csv",
@@ -142,8 +148,8 @@ rule train_stereo:
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
         versions=versions("images", "networks", "training"),
-        checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
-        checkpoint=lambda wc, output: f"{SHARED}/checkpoints/train_stereo/{wc.network}/{wc.weights}.pt",
+        checkpoint_every=lambda wc: recipe(wc)["checkpoint_every"],
+        checkpoint=lambda wc: f"{SHARED}/checkpoints/train_stereo/{wc.network}/{wc.weights}.pt",
         unhashed=["checkpoint_every", "checkpoint"],
     script:
         "../workflow_scripts/train_stereo.py"
@@ -152,13 +158,14 @@ rule train_stereo:
 # Fine-tune a network with a recipe from the section `finetuning`, on clean pairs and on pairs with SUPs or stripes.
 rule finetune_stereo:
     input:
-        training=training_manifests,
-        validation=validation_manifests,
-        images=training_images,
-        start=starting_weights,
-        teacher=lambda wc: weights_in_recipe(wc, "teacher"),
-        sups=finetuning_sups,
-        stamp=stamp(),
+        stamped(
+            training=training_manifests,
+            validation=validation_manifests,
+            images=training_images,
+            start=starting_weights,
+            teacher=lambda wc: weights_in_recipe(wc, "teacher"),
+            sups=finetuning_sups,
+        ),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         history="<shared>/weights/{network}/{weights}.csv",
@@ -191,9 +198,9 @@ rule finetune_stereo:
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
         versions=versions("images", "networks", "training"),
-        checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
-        checkpoint=lambda wc, output: f"{SHARED}/checkpoints/finetune_stereo/{wc.network}/{wc.weights}.pt",
-        command=lambda wc, output: CALL.command_for(output.weights),
+        checkpoint_every=lambda wc: recipe(wc)["checkpoint_every"],
+        checkpoint=lambda wc: f"{SHARED}/checkpoints/finetune_stereo/{wc.network}/{wc.weights}.pt",
+        command=lambda wc, output: command_for(CALL, output.weights),
         unhashed=["checkpoint_every", "checkpoint", "command"],
     script:
         "../workflow_scripts/finetune_stereo.py"
@@ -210,6 +217,8 @@ rule retrain_demo_weights:
         "<logs>/retrain_demo_weights.log",
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         folder="resources/demo_weights",
     script:
@@ -219,7 +228,7 @@ rule retrain_demo_weights:
 # Save the initial weights of a network. For a method without parameters, the file contains no tensors.
 rule untrained_weights:
     input:
-        stamp=stamp(),
+        stamped(),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         provenance="<shared>/weights/{network}/{weights}.json",
@@ -231,12 +240,14 @@ rule untrained_weights:
         weights=weights_of_kind("untrained"),
     conda:
         "../envs/jobs.yaml"
+    resources:
+        **SMALL_JOB,
     params:
         result=kind("converted weights"),
         versions=versions("networks"),
         seed=config["seed"],
         network=lambda wc: PLAN.built(wc.network, wc.weights),
-        places=lambda wc, output: {"image_unit": IMAGE_UNIT},
+        places={"image_unit": IMAGE_UNIT},
         unhashed=["places"],
     script:
         "../workflow_scripts/untrained_weights.py"
@@ -246,8 +257,6 @@ rule untrained_weights:
 # Separate rule names let a cluster profile set GPU options for these jobs only. Such options would keep the CPU jobs
 # from starting.
 use rule bundled_weights as gpu_bundled_weights with:
-    input:
-        stamp=stamp(),
     wildcard_constraints:
         network=one_of(GPU_MODULES),
         weights=weights_of_kind("bundled"),
@@ -257,9 +266,6 @@ use rule bundled_weights as gpu_bundled_weights with:
 
 
 use rule released_weights as gpu_released_weights with:
-    input:
-        checkpoint=downloaded_checkpoint,
-        stamp=stamp(),
     wildcard_constraints:
         network=one_of(GPU_MODULES),
         weights=weights_of_kind("registry", "hub"),
@@ -269,8 +275,6 @@ use rule released_weights as gpu_released_weights with:
 
 
 use rule untrained_weights as gpu_untrained_weights with:
-    input:
-        stamp=stamp(),
     wildcard_constraints:
         network=one_of(GPU_MODULES),
         weights=weights_of_kind("untrained"),

@@ -5,9 +5,10 @@ from pathlib import Path
 from supcore.data.download import load_registry
 from supcore.data.download.datasets import OPEN_DATASETS, dataset_terms, obtain_dataset
 from supcore.utils.files import write_json
+from supcore.workflow.jobs.detours import downloading
 from supcore.workflow.jobs.job import job
 
-with job(snakemake):
+with job(snakemake), downloading({"datasets": {snakemake.wildcards.dataset: None}}):
     params = snakemake.params
     registry = load_registry(params.places["registry"])
     folder = obtain_dataset(

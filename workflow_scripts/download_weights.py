@@ -9,6 +9,7 @@ from supcore.networks.loading.pretrained import default_cache
 from supcore.networks.spec.loader import check_download
 from supcore.networks.spec.resolution import planned_spec
 from supcore.networks.spec.weights import Weights, WeightsKind
+from supcore.workflow.jobs.detours import downloading, without_network
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):
@@ -18,7 +19,8 @@ with job(snakemake):
     trial = partial(check_download, spec, checkpoint)
     destination = Path(snakemake.output[0])
     downloads = Path(places["downloads"])
-    if spec.architecture.is_onnx:
-        obtain_checkpoint(checkpoint, destination, downloads=downloads, trial=trial, cache=default_cache())
-    else:
-        obtain_weights(checkpoint, destination, downloads, trial, default_cache())
+    with downloading(without_network(snakemake.config, snakemake.wildcards.network), checkpoint):
+        if spec.architecture.is_onnx:
+            obtain_checkpoint(checkpoint, destination, downloads=downloads, trial=trial, cache=default_cache())
+        else:
+            obtain_weights(checkpoint, destination, downloads, trial, default_cache())

@@ -5,13 +5,13 @@ from pathlib import Path
 
 from supcore.data.download import load_registry, obtained_file, unpack
 from supcore.data.extract_pairs import FILES, write_oak_d
+from supcore.workflow.jobs.detours import downloading
 from supcore.workflow.jobs.images import write_images
 from supcore.workflow.jobs.job import job
-from supcore.workflow.launch.downloads import ARCHIVES
 
-_, ARCHIVE = ARCHIVES["export_oak_d"]
+ARCHIVE = "stereodemo-0.7.tar.gz"
 
-with job(snakemake) as running:
+with job(snakemake) as running, downloading({"datasets": {snakemake.wildcards.dataset: None}}):
     frames = snakemake.params.frames
     downloads = Path(snakemake.config["downloads"])
     source = load_registry(snakemake.params.places["registry"]).file(ARCHIVE)

@@ -35,12 +35,11 @@ jobs:
       # The numbers of other processors.
       - run: make test-cpus
         if: always()
-      # Whether the newest Snakemake can be admitted.
+      # Users may have a newer Snakemake than the lock file.
       - run: |
           .venv/bin/python -m pip install --quiet --no-deps --upgrade --target newest snakemake
           PYTHONPATH=newest .venv/bin/python -m pytest tests/workflow/test_snakemake_internals.py tests/workflow/test_travel.py tests/workflow/test_profiles.py
         if: always()
-        continue-on-error: true
       # Vulnerabilities become known after a commit, and their database may be out of reach, so this only reports.
       - run: make audit
         if: always()

@@ -1,8 +1,6 @@
 # The default profile: rerun incomplete jobs, show the logs of failed jobs, and hide Snakemake's per-job reasons.
-default-resources:  # for rules that specify no resources of their own
-  mem_mb: 2000 * attempt
-  runtime: 10 * attempt
-  disk_mb: 1000  # a fixed value; Snakemake's default sums all input sizes, which takes a fifth of the planning time
+resources:
+  - gpu_jobs=8  # local jobs that use or wait for a GPU
 scheduler: greedy  # Snakemake's default, ilp, takes most of a second per job when hundreds are ready
 scheduler-greedy-omit-prioritize-by-temp-and-input: true  # the rules have their own priorities
 rerun-incomplete: true

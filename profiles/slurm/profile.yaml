@@ -1,13 +1,9 @@
 # For SLURM clusters; select it with `--workflow-profile slurm`. Enter your partitions in partitions.yaml, and set
 # slurm_account below if your cluster requires an account. The other settings do not depend on the cluster.
 executor: slurm
-slurm-partition-config: partitions.yaml
-
-default-resources:  # for rules that specify no resources of their own
-  mem_mb: 2000 * attempt
-  runtime: 10 * attempt
-  disk_mb: 1000  # a fixed value; Snakemake's default sums all input sizes, which takes a fifth of the planning time
-  # slurm_account: myaccount
+slurm-partition-config: partitions.yaml  # delete this line to use the list in your site's profile
+slurm-requeue: true  # otherwise, a preempted job is never restarted; delete this line if your site forbids requeuing
+# default-resources: {slurm_account: myaccount}  # this line replaces all default resources of your site's profile
 
 jobs: 100  # maximum number of jobs that are submitted at the same time
 retries: 2  # set here, because retries in the rules would run inside the same allocation

@@ -73,6 +73,11 @@ class Plan:
                 fetched.append(name)
         return fetched
 
+    @property
+    def class_maps(self) -> str:
+        """The folder into which the SUP authors' semantic class maps for KITTI 2015 are unpacked."""
+        return f"{self.config['downloads']}/kitti_segmentation"
+
     def named_root(self, dataset: str) -> Path | None:
         """Return the dataset's configured ``root``, or None if it is not set."""
         root = self.config["datasets"][dataset].get("root")

@@ -1,6 +1,6 @@
 """The named experiments ask for the same SUPs, weights, pairs and errors as before, so an upgrade repeats none of them.
 
-fingerprints.json is from 0.8.0, but for experiments that were changed or added on purpose. To record one of these:
+To record an experiment in fingerprints.json that was changed or added on purpose:
 python -m tests.migrations.test_fingerprints NAME
 """
 
@@ -19,24 +19,38 @@ PINNED = Path(__file__).with_name("fingerprints.json")
 SNAKEFILE = """
 include: "{repository}/Snakefile"
 
-def print_fingerprints():
+def print_fingerprints(wildcards):
     import hashlib, json
+    from supcore.workflow.fingerprints.planner import Planner
+    planner = Planner.of(workflow)
+    planner.plan(stamp(), map(CALL.place, DEFAULT_RESULTS))
     jobs = {{}}
-    for node in set(PLANNER._run.nodes.values()):
+    for node in set(planner.run.nodes.values()):
         result = node.result
         if not any(version.startswith(("tables", "figures")) for version in result.params.get("versions", ())):
             inputs = {{name: len(paths) for name, paths in result.inputs.items()}}
             jobs.setdefault(result.rule, []).append(json.dumps([result.name, node.recipe, inputs], sort_keys=True))
     for rule, texts in jobs.items():
         print("\\nfingerprints", rule, len(texts), hashlib.sha256(str(sorted(texts)).encode()).hexdigest()[:16])
+    return []
 
-CALL.after_planning(print_fingerprints)
+rule fingerprints:
+    input: print_fingerprints
 """
 
 
 def fingerprints(folder, experiment):
     (folder / "Snakefile").write_text(SNAKEFILE.format(repository=REPOSITORY))
-    arguments = ["all", "--dry-run", "--quiet", "rules", "--cores", "1", "--config", f"experiment={experiment}"]
+    arguments = [
+        "fingerprints",
+        "--dry-run",
+        "--quiet",
+        "rules",
+        "--cores",
+        "1",
+        "--config",
+        f"experiment={experiment}",
+    ]
     done = forked_snakemake(folder, arguments)
     assert done.returncode == 0, done.stdout[-3000:]
     return dict(re.findall(r"^fingerprints (\w+) (.*)$", done.stdout, re.MULTILINE))

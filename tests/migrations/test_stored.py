@@ -46,8 +46,9 @@ def in_ci(*releases):
 
 
 def finished_jobs(said):
-    """The number of finished jobs by rule, from the output of a run."""
-    return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
+    """The number of jobs that have computed something, by rule. Snakemake runs a target's job if its rule is new."""
+    finished = Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
+    return finished - Counter(re.findall(r"^\S+ (\w+) .*: reused, because", said, re.MULTILINE))
 
 
 @pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", *RECENT])
@@ -178,8 +179,8 @@ def test_an_interrupted_multistart_optimization_resumes(release, tmp_path):
 @pytest.mark.workflow
 @pytest.mark.parametrize("release", in_ci("0.11.0"), indirect=True)
 def test_verified_weights_are_not_converted_again(release, tmp_path):
-    planned = Workspace(tmp_path).plan(WEIGHTS.format("converted"), config=["stored.yaml", "converted.yaml"])
-    assert not planned.rules
+    said = Workspace(tmp_path).make(WEIGHTS.format("converted"), config=["stored.yaml", "converted.yaml"])
+    assert not finished_jobs(said)
 
 
 @pytest.mark.workflow
@@ -197,7 +198,7 @@ def test_a_search_for_scene_stripes_stays_finished_or_resumes(release, tmp_path)
 @pytest.mark.parametrize("release", in_ci("0.12.0"), indirect=True)
 def test_converted_weights_keep_an_entry_outside_the_state_dict(release, tmp_path):
     converted = "results/weights/gained/trained.safetensors"
-    assert not Workspace(tmp_path).plan(converted, config=["stored.yaml", "converted.yaml"]).rules
+    assert not finished_jobs(Workspace(tmp_path).make(converted, config=["stored.yaml", "converted.yaml"]))
     network = load_pretrained("loader.py:Gained", converted)
     assert [buffer.item() for name, buffer in network.named_buffers() if name.endswith("gain")] == [4]
 

@@ -12,6 +12,7 @@ import traceback
 from collections import Counter
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from functools import cache
+from importlib import import_module
 from pathlib import Path
 from uuid import uuid4
 
@@ -21,6 +22,7 @@ from filelock import FileLock
 from snakemake import cli
 
 from supcore.cli.main import main as supcore
+from supcore.workflow.fingerprints.planner import end_runs
 from tests.configurations import REPOSITORY
 from tests.workflow import warm_python
 
@@ -49,6 +51,7 @@ def warm_up():
     path, unseen = sys.path.copy(), io.StringIO()
     with tempfile.TemporaryDirectory() as folder, redirect_stdout(unseen), redirect_stderr(unseen):
         _main(["--snakefile", str(REPOSITORY / "Snakefile"), "--dry-run", "--quiet", "all", "--directory", folder])
+        end_runs()
     sys.path[:] = path
 
 
@@ -102,6 +105,11 @@ def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cl
             os.chdir(folder)
             sys.executable = interpreter
             status = _main(arguments, main)
+            try:
+                import_module(end_runs.__module__).end_runs()  # `os._exit` skips the exit handlers
+            except BaseException:  # the fork must never return to its caller
+                traceback.print_exc()
+                status = 1
             sys.stdout.flush()
             os._exit(status)
         _, status = os.waitpid(child, 0)

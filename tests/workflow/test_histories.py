@@ -161,13 +161,14 @@ class User:
 
     def run(self):
         options = self.random.choice([[], [], [], ["--forcerun", "index_dataset"], ["--forcerun", "bundled_weights"]])
+        targets = [*TABLES, *(self.random.choice([[], [SUP]]) if self.has(SUP) else [])]
         print("run", options)
         self.forget_incomplete()
         errors = f"results/evaluations/{self.project.state['dataset']}/own/mine"
         sufficient = [f"{errors}/{name}" for name in ("clean.csv", "clean.json", "perturbed.csv", "perturbed.json")]
         needs_no_work = self.last_state is not None and all(map(self.has, sufficient))
 
-        said = self.project.make(*TABLES, *options, snakefile=self.snakefile)
+        said = self.project.make(*targets, *options, snakefile=self.snakefile)
         for result in computed(said):
             assert not needs_no_work, said
             assert self.finished.get(result) != self.origin(result), said
@@ -176,6 +177,7 @@ class User:
         if advice:
             print("follows the advice", advice)
             self.project.make(*TABLES, "--forcerun", *(f"results{path}" for path in advice), snakefile=self.snakefile)
+        assert self.project.plan(*targets, snakefile=self.snakefile).rules == {}, "a second run has work to do"
         self.finished = {result: origin for result, origin in self.finished.items() if origin == self.origin(result)}
         self.note_finished()
 
@@ -208,4 +210,3 @@ def test_every_run_gives_the_tables_of_a_fresh_folder(tmp_path, fresh, seed):
         else:
             for result in filter(user.has, (*TABLES, SUP)):
                 assert project.read(result) == expected.read(result)
-    assert project.plan(TABLE, snakefile=user.snakefile).rules == {}

@@ -360,13 +360,13 @@ def test_results_of_a_cpu_stay_current_where_auto_would_choose_a_gpu(finished, t
     assert not finished.workspace.plan(*finished.targets, "--workflow-profile", "slurm", config=config).rules
 
 
-def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
+def test_a_dry_run_says_what_has_changed(finished):
     command = ["run", "-n", TABLE, "--configfile", finished.write(changed(finished.config, {"seed": 2}))]
     said = forked_snakemake(finished.workspace.folder, command, main=supcore).stdout
     for rule in OPTIMIZE:
-        assert re.search(rf"^ +1  {rule} +stale: seed 1 → 2$", said, re.MULTILINE)
-    assert re.search("^ +1  study_table +stale: seed 1 → 2$", said, re.MULTILINE)
-    assert len(said.splitlines()) < 15
+        assert re.search(rf"^Changed for {rule}: seed 1 → 2$", said, re.MULTILINE)
+    assert "Changed for study_table: seed 1 → 2" in said
+    assert "    input: " not in said
 
 
 @pytest.mark.slow

@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 
 import pytest
 import yaml
@@ -41,7 +40,7 @@ def test_a_profile_plans_the_workflow_in_few_words(workspace, name):
 
 
 def test_a_workstation_has_the_default_profile_with_more_gpus():
-    assert PROFILES["workstation"] == PROFILES["default"] | {"resources": ["gpu=4"]}
+    assert PROFILES["workstation"] == PROFILES["default"] | {"resources": ["gpu=4", "gpu_jobs=32"]}
 
 
 @pytest.mark.parametrize("name", PROFILES)
@@ -55,7 +54,7 @@ def test_a_profile_fits_the_rules_and_many_jobs(rules, name):
 def test_a_site_says_in_one_place_how_jobs_ask_for_a_gpu(rules):
     text = (REPOSITORY / "profiles/slurm/profile.yaml").read_text().replace("&network {", "&network {qos: long, ")
     resources = yaml.safe_load(text)["set-resources"]
-    needy = {name for name, body in rules.items() if re.search(r"^ {8}gpu=", body, re.MULTILINE)}
+    needy = {name for name, body in rules.items() if re.search(r"^ {8}(gpu=|\*\*NETWORK_JOB)", body, re.MULTILINE)}
     assert len(needy) > 5
     assert needy <= set(resources)
     assert all(resource["qos"] == "long" for resource in resources.values())
@@ -106,16 +105,6 @@ def test_jobs_on_gpus_go_to_their_partitions_and_a_training_on_several_is_one_ta
         assert "ntasks" not in first  # with --ntasks-per-gpu the script would start once a GPU
 
 
-def test_a_sites_profile_keeps_its_partition_and_only_local_runs_have_one_gpu(workspace):
-    (workspace.folder / "site").mkdir()
-    (workspace.folder / "site/config.yaml").write_text("default-resources: {slurm_partition: ours}")
-    config = workspace.changed_config(device="cuda")
-    said = workspace.make("results/weights/psmnet/demo.safetensors", "--profile", "site", config=config)
-    assert re.search("resources: .*mem_mb=2000.*slurm_partition=ours", said)
-    assert re.search(r"Provided resources: gpu=\D*1\b", said)
-    assert "resources" not in PROFILES["default"]
-
-
 @pytest.fixture
 def site(workspace, monkeypatch):
     """The folder of a site's profile. Its stand-ins for SLURM run no job, and list no GPUs in `plain`."""
@@ -129,69 +118,20 @@ def site(workspace, monkeypatch):
     return folder
 
 
-def test_a_sites_defaults_give_no_job_less_than_it_needs(workspace, site):
-    defaults = {"slurm_partition": "plain", "qos": "lab", "mem_mb_per_cpu": 3000, "cpus_per_task": 1, "tasks": 1}
-    defaults |= {"gpu_model": "a100", "gres": "gpu:1"}
-    profile = {"default-resources": defaults, "set-resources": {"train_sup": {"constraint": "fast", "nodes": 2}}}
-    (site / "config.yaml").write_text(yaml.safe_dump(profile))
-
-    def resources(profile):
-        options = ("--dry-run", "--profile", "site", "--workflow-profile", profile, "--quiet", "host")
-        said = workspace.make(SUP, *options, config=workspace.changed_config(device="cuda", threads=2))
-        lines = dict(re.findall(r"^rule (\w+):$.*?resources: (.*?)$", said, re.MULTILINE | re.DOTALL))
-        return [dict(re.findall(r"(\w+)=([^,]*)", lines[rule])) for rule in ("bundled_weights", "train_sup")]
-
-    small, large = resources("slurm")
-    assert small.items() >= {"slurm_partition": "plain", "mem_mb_per_cpu": "3000", "cpus_per_task": "1"}.items()
-    assert large.items() >= {"qos": "lab", "mem_mb_per_cpu": "6000", "cpus_per_task": "2", "gpu_model": "a100"}.items()
-    assert (large["constraint"], large["nodes"]) == ("fast", "1")
-    assert not small.keys() & {"gpu_model", "gres", "tasks"}
-    assert not large.keys() & {"slurm_partition", "gres", "tasks"}
-
-    # Partitions that the user has entered choose for every job.
-    shutil.copytree(REPOSITORY / "profiles/slurm", workspace.folder / "edited")
-    (workspace.folder / "edited/partitions.yaml").write_text("partitions: {ours: {max_runtime: 24h}}")
-    assert "slurm_partition" not in resources("edited")[0]
-
-
-@pytest.mark.promise
-def test_a_job_has_the_sites_tmpdir_and_all_its_cpus_on_the_node(workspace, site):
-    """The stand-in for sbatch runs the job, and that for srun its step. Then they refuse it, so that nothing waits."""
-    sbatch = """#!/bin/sh
-    for word; do
-        case $word in
-            --mem-per-cpu) export SLURM_MEM_PER_CPU=800;;
-            --cpus-per-task=*) export SLURM_CPUS_PER_TASK="${word#*=}";;
-            --wrap=*) sh -c "${word#*=}" > node.log 2>&1;;
-        esac
-    done
-    false
-    """
-    (site / "sbatch").write_text(sbatch)
-    (site / "srun").write_text('#!/bin/sh\necho "$*" > step\nwhile [ "${1#-}" != "$1" ]; do shift; done\nexec "$@"\n')
-    (site / "srun").chmod(0o755)
-    (site / "theirs.yaml").write_text("partitions: {theirs: {max_mem_mb_per_cpu: 800}}")
-    defaults = {"tmpdir": str(site / "scratch"), "mem_mb_per_cpu": 800}
-    profile = {"slurm-partition-config": "theirs.yaml", "default-resources": defaults}
-    (site / "config.yaml").write_text(yaml.safe_dump(profile))
-    options = ("--profile", "site", "--workflow-profile", "slurm", "--retries", "0")
-    wait = ("--slurm-init-seconds-before-status-checks", "1")
-    workspace.snakemake("results/weights/psmnet/demo.safetensors", *options, *wait)
-    assert " --cpus-per-task=3 " in workspace.read("step").decode()  # 2000 MB
-    assert set(re.findall(r"tmpdir=(/[^,\s]*)", workspace.read("node.log").decode())) == {defaults["tmpdir"]}
-
-
-@pytest.mark.promise
-@pytest.mark.parametrize("by_variable", [False, True])
-def test_a_sites_list_of_partitions_replaces_our_example(workspace, site, by_variable, monkeypatch):
-    (site / "config.yaml").write_text("jobs: 9" if by_variable else "slurm-partition-config: theirs.yaml")
-    (site / "theirs.yaml").write_text("partitions: {theirs: {max_runtime: 24h}}")
-    if by_variable:
-        monkeypatch.setenv("SNAKEMAKE_SLURM_PARTITIONS", str(site / "theirs.yaml"))
-    options = ("--profile", "site", "--workflow-profile", "slurm", "--verbose", "--retries", "0")
-    said = workspace.snakemake(SUP, *options, "--slurm-init-seconds-before-status-checks", "1").stdout
-    assert set(re.findall(r"^sbatch call: .*? -p (\w+)", said, re.MULTILINE)) == {"theirs"}, said[-3000:]
-    assert "computes on the CPU, although a GPU is available" in said
+@pytest.mark.parametrize("profile", ["slurm", "default"])
+def test_a_sites_defaults_apply_where_a_rule_declares_nothing(workspace, site, profile):
+    defaults = {"slurm_partition": "plain", "qos": "lab", "mem_mb": 100, "runtime": 1}
+    (site / "config.yaml").write_text(yaml.safe_dump({"default-resources": defaults}))
+    options = ("--dry-run", "--profile", "site", "--workflow-profile", profile, "--quiet", "host")
+    said = workspace.make(*options, config=workspace.changed_config(device="cuda"))
+    lines = dict(re.findall(r"^rule (\w+):$.*?resources: (.*?)$", said, re.MULTILINE | re.DOTALL))
+    assert len(lines) > 10
+    for rule, line in lines.items():
+        resources = dict(re.findall(r"(\w+)=([^,]*)", line))
+        assert resources.items() >= {"slurm_partition": "plain", "qos": "lab"}.items(), rule
+        assert (int(resources["mem_mb"]) >= 2000, int(resources["runtime"]) >= 10) == (True, True), rule
+        assert resources.get("gpu_jobs", "0") == "0", "the limit of local runs must not apply"
+    assert " gpu=1" in lines["train_sup"]
 
 
 def test_only_a_users_module_asks_the_cluster_for_a_gpu_to_store_its_weights(workspace):
@@ -254,12 +194,11 @@ def test_auto_asks_a_cluster_for_gpus_unless_the_work_was_begun_on_a_cpu(workspa
 
 @pytest.mark.promise
 @pytest.mark.usefixtures("listed_gpu")
-def test_a_small_job_of_a_local_run_gets_one_slot_and_its_retry_the_whole_gpu(workspace):
-    options = ("--keep-going", "--resources", "gpu=2")
-    said = workspace.snakemake(SUP, *options, config=workspace.changed_config(device="cuda")).stdout
-    assert re.search(r"Provided resources: .*gpu_slots=\D*16\b", said)
-    attempts = re.findall(r"resources: .* gpu=(\d), .* gpu_slots=(\d)", said)
-    assert list(dict.fromkeys(attempts)) == [("0", "1"), ("1", "8")]
+def test_the_jobs_of_a_local_run_take_turns_on_its_gpus(workspace):
+    config = workspace.changed_config(device="cuda")
+    said = workspace.snakemake(SUP, "--keep-going", config=config).stdout
+    assert re.search(r"Provided resources: gpu_jobs=\D*8\b", said)
+    assert set(re.findall(r"resources: .* gpu=(\d), gpu_jobs=(\d)", said)) == {("0", "1")}
 
 
 @pytest.mark.promise

@@ -4,6 +4,7 @@ import csv
 import json
 import os
 import pickle
+import re
 import shutil
 import zipfile
 
@@ -81,29 +82,19 @@ def test_weights_in_the_library_s_cache_are_found_and_tried(own, tmp_path, monke
     assert own.convert().returncode == 0
 
 
-@pytest.mark.parametrize("program", ["supcore", "snakemake"])
-def test_a_run_goes_on_without_a_file_that_cannot_be_had(own, program):
+def test_a_run_goes_on_without_a_file_that_cannot_be_had(own):
     own.write_entry(path="gone.bin")
-    other = "results/manifests/synthetic_things/test.csv"
-    if program == "supcore":
-        command = ["run", WEIGHTS, other, "--configfile", "changed.yaml"]
-        ended = forked_snakemake(own.folder, command, main=supcore)
-        assert "Error: the results lack psmnet" in ended.stdout
-    else:
-        ended = own.snakemake("--keep-going", WEIGHTS, other, config="changed.yaml")
-    assert ended.returncode != 0
-    assert "gone.bin does not exist" in ended.stdout
-    assert (own.folder / other).exists()
+    weights = ["mine", "demo"]
+    evaluated = {"datasets": {"synthetic_driving": {"weights": weights}, "synthetic_things": None}}
+    (own.folder / "more.yaml").write_text(yaml.safe_dump({"evaluation": evaluated, "sups": {"weights": weights}}))
+    target = "results/tables/transfer.csv"
+    stopped = own.snakemake(target, config=["changed.yaml", "more.yaml"])
+    assert stopped.returncode == 1
+    assert re.match(r"Error: gone.bin.* add `networks: {psmnet: null}` to the", stopped.stdout.splitlines()[-1])
 
-
-def test_a_run_without_any_network_stops_and_lists_the_files_once(own):
-    own.write_entry(path="gone.bin")
-    command = ["run", "results/weights/psmnet/mine.safetensors", "all", "--configfile", "changed.yaml"]
-    control = 'sups={"sources": {"each_network": {}, "horizontal": {"pattern": {"period": 8}}}}'  # it needs no network
-    ended = forked_snakemake(own.folder, [*command, "--config", 'networks={"aanet": null}', control], main=supcore)
-    assert ended.returncode != 0
-    assert ended.stdout.count("gone.bin does not exist") == 1, ended.stdout
-    assert "Continuing without" not in ended.stdout
+    ended = forked_snakemake(own.folder, ["run", target, "--configfile", "changed.yaml", "more.yaml"], main=supcore)
+    assert (ended.returncode, "Error: some results are missing:\ngone.bin" in ended.stdout) == (1, True), ended.stdout
+    assert {row["target"] for row in csv.DictReader(own.read(target).decode().splitlines())} == {"aanet"}
 
 
 def test_class_maps_are_unpacked_from_the_archive_placed_by_hand(workspace):

@@ -13,7 +13,6 @@ from supcore.errors import SupError
 from supcore.evaluation.pair_hashes import unseen_pairs
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.perturbation import StereoPerturbation
-from supcore.workflow.launch.console import status_lines
 from tests.workflow.conftest import SMOKE, forked_snakemake, is_record, supcore
 
 pytestmark = pytest.mark.workflow
@@ -52,26 +51,17 @@ def test_a_run_says_nothing_twice_and_ends_with_the_lines_that_matter(smoke):
     assert "2 datasets" in headline
     assert len(numbers) == 4
     assert [index, leaderboard, report] == [f"Open results/{name}.html" for name in ("index", "leaderboard", "report")]
-    warnings = [line.partition(" (logs/")[0] for line in said if " (logs/" in line]
+    warnings = [line.partition("warning: ")[2] for line in said if "warning: " in line]
     assert len(set(warnings)) == len(warnings)
     assert not any(line.startswith("Adding ") for line in said)
-
-
-def test_a_run_whose_output_goes_to_a_file_counts_its_jobs(smoke):
-    counts = re.findall(r"(\d+) of (\d+) jobs done: \w", smoke.output.read_text())
-    total = int(counts[-1][1])
-    assert [int(done) for done, _ in counts] == list(range(1, total + 1))
-    assert "jobs done: train_sup aanet demo tile32 0.02 0" in smoke.output.read_text()
 
 
 def test_a_run_prints_clean_errors_before_it_attacks_a_network_and_then_the_kept_step(smoke):
     said = smoke.output.read_text()
     for network in NETWORKS:
-        clean = re.search(rf"^evaluate_clean synthetic_driving {network} demo: clean D1 [\d.]+ %, EPE", said, re.M)
-        kept = re.search(rf"^train_sup {network} demo tile32 0.02 0: kept step 4 of 4 \(last\), (D1 .*)", said, re.M)
+        clean = re.search(rf" evaluate_clean synthetic_driving {network} demo: clean D1 [\d.]+ %, EPE", said, re.M)
+        kept = re.search(rf" train_sup {network} demo tile32 0.02 0: kept step 4 of 4 \(last\), (D1 .*)", said, re.M)
         assert clean.start() < kept.start()
-        log = smoke.folder / f"logs/train_sup/{network}/demo/tile32_eps0.02_seed0.log"
-        assert status_lines({str(log): "job"}) == [f"job: step 4 of 4, {kept[1]}"]
         provenance = json.loads(smoke.read(f"results/sups/{network}/demo/tile32_eps0.02/seed0/sup.json"))
         assert "clean.csv" not in str(provenance["inputs"])
 

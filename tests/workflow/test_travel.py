@@ -246,3 +246,15 @@ def test_the_overlap_of_absent_pairs_is_the_earlier_one_or_unknown(tmp_path):
     shutil.rmtree(project.path("pairs"))
     assert "cannot check whether frames of new/test are also used for optimizing SUPs" in project.make(overlap)
     assert pd.read_csv(tmp_path / overlap)["shared"].fillna(-1).tolist() == [shared, -1] == [1, -1]
+
+
+@pytest.mark.parametrize("snakefile", [None, MODULE], ids=["main", "module"])
+def test_a_stale_job_runs_although_a_kept_result_separates_it_from_a_forced_one(project, snakefile):
+    """Snakemake examines no job downstream of one that runs, and would first train the deleted weights again."""
+    project.delete("weights/own/halfway.*")
+    project.change(steps=2)
+    arguments = (SUP, WEIGHTS, TABLE)
+    said = project.make(*arguments, "--forcerun", "index_dataset", snakefile=snakefile)
+    assert (optimized(said), jobs(said).count("index_dataset"), "held-out" in said) == ({0.02}, 2, False)
+    assert "study_table" in jobs(said)
+    assert project.plan(*arguments, snakefile=snakefile).rules == {}

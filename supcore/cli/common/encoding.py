@@ -5,8 +5,6 @@ import os
 import shutil
 import sys
 
-RUN_LOGGER = "supcore"  # the value for Snakemake's --logger
-
 
 def print_any_letter() -> None:
     """Make stdout and stderr escape the characters that the terminal's encoding cannot represent.
@@ -21,15 +19,6 @@ def print_any_letter() -> None:
 def terminal_width() -> int | None:
     """Return the terminal width in columns, or None for a pipe or a file, where tables must not be shortened."""
     return shutil.get_terminal_size().columns if sys.stdout.isatty() else None
-
-
-def keep_lines_whole() -> None:
-    """Register the Snakemake logger :data:`RUN_LOGGER`, which does not wrap lines, so that paths can be copied."""
-    from snakemake_interface_logger_plugins.registry import LoggerPluginRegistry
-
-    from supcore.cli.common import run_logger
-
-    LoggerPluginRegistry().register_plugin(RUN_LOGGER, run_logger)
 
 
 def let_jobs_print_any_letter() -> None:

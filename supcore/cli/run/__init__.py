@@ -1,22 +1,20 @@
 """``supcore run`` runs the workflow in any folder, and ``supcore plan`` lists the results that it would compute.
 
-``planned_jobs`` counts the jobs of a dry run, ``job_lines`` prints the finished jobs of a real run, ``unique_warnings``
-drops repeated warnings, and ``usage_errors`` shortens the errors of Snakemake's argument parser.
+``usage_errors`` shortens the errors of Snakemake's argument parser.
 """
 
 import logging
 import re
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import suppress
 from functools import reduce
-from importlib.util import find_spec
 from operator import getitem
 from pathlib import Path
 from typing import Any
 
 import click
 
-from supcore.cli.common.encoding import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
+from supcore.cli.common.encoding import let_jobs_print_any_letter
 from supcore.cli.common.options import continuable, examples
 from supcore.errors import SupError, file_errors
 from supcore.utils.files import lookup
@@ -29,8 +27,12 @@ _FILES = {"--configfile": re.compile(r".*\.(ya?ml|json)"), "--config": re.compil
 _QUIET = dict.fromkeys(("--quiet", "-q"), re.compile("all|host|progress|reason|rules"))
 # Options that determine how many jobs Snakemake runs in parallel.
 _CHOOSES_CORES = re.compile(r"--(cores|jobs|executor|profile|workflow-profile)(=.*)?|-[cje].*")
-# Options under which no job runs, in addition to the read-only options that `only_looks` detects.
-_RUNS_NOTHING = ("dryrun", "touch", "unlock")
+_CHOOSES_CLUSTER = re.compile(r"--(executor|profile|workflow-profile)(=.*)?|-e.*")
+_RUNS_NOTHING = (
+    "dryrun", "touch", "unlock", "summary", "detailed_summary", "report", "reporter", "lint", "print_compilation",
+    "list_rules", "list_target_rules", "list_changes", "list_input_changes", "list_params_changes", "list_untracked",
+    "list_conda_envs", "dag", "d3dag", "rulegraph", "filegraph", "delete_all_output",
+)  # fmt: skip
 _DRY_RUN = frozenset(["-n", "-np", "-pn", "--dry-run", "--dryrun"])
 
 
@@ -60,21 +62,17 @@ def run(arguments: tuple[str, ...]) -> None:
     All options are passed to Snakemake; `supcore run -h` lists them. Common options are:
 
     \b
-    -n            Show how many jobs would run, and why, without running them.
+    -n            Show what has changed and count the jobs, without running them.
     --cores N     Use at most N CPU cores.
     --keep-going  Continue with independent jobs after a job fails.
     --unlock      Remove the lock left by a run that was killed.
     """  # noqa: D301
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
-    from supcore.cli.run.job_lines import JobLines
-    from supcore.cli.run.planned_jobs import JobTable
-    from supcore.cli.run.unique_warnings import each_warning_once
     from supcore.cli.run.usage_errors import MissingPluginError, parsed_options, without_cluster
     from supcore.utils.files.package_files import shipped_file
     from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files
-    from supcore.workflow.launch.command_line import only_looks
-    from supcore.workflow.snakemake_internals import LOGGER
+    from supcore.workflow.console import is_new_warning, sharing_warnings
 
     # Split the command line into options and targets.
     options, targets = _sorted_arguments(arguments)
@@ -89,7 +87,8 @@ def run(arguments: tuple[str, ...]) -> None:
     # Snakemake's parser identifies the remaining targets, which follow options that accept no value.
     targets += [word for word in options if word in snakemake_options.targets]
     options = [word for word in options if word not in snakemake_options.targets]
-    runs_jobs = not only_looks(options) and not any(getattr(snakemake_options, name) for name in _RUNS_NOTHING)
+    runs_jobs = not any(getattr(snakemake_options, name) for name in _RUNS_NOTHING)
+    runs_jobs |= snakemake_options.report_after_run and not snakemake_options.dryrun
 
     # Determine the configuration files and the results folder.
     values = snakemake_options.config or []
@@ -105,90 +104,65 @@ def run(arguments: tuple[str, ...]) -> None:
     # Fill in default targets and options. A batch or an experiment may not include the transfer table or the report.
     if not targets and (snakemake_options.batch or experiment):
         targets = ["all"]
-    if not targets and runs_jobs:
-        options += ["--report", str(results / "report.html"), "--report-after-run"]
-        if _has_current_report(results):
-            LOGGER.addFilter(_end_without_jobs)
     if not any(_CHOOSES_CORES.fullmatch(option) for option in options):
         options += ["--cores", "all"]
     is_demo = not snakemake_options.configfile and files != [str(OWN_CONFIG)]
     if is_demo and OWN_CONFIG.is_file() and snakemake_options.workflow_profile is None:
         # The working directory belongs to another project, whose profile Snakemake would otherwise use.
         options += ["--workflow-profile", str(shipped_file("profiles/default"))]
-    progress: AbstractContextManager[object] = nullcontext()
+    options = ["--snakefile", str(shipped_file("Snakefile")), *options]
+    # Local jobs print their own progress and errors, so Snakemake's description of each job is hidden.
+    is_local = not any(_CHOOSES_CLUSTER.fullmatch(option) for option in options)
+    if _QUIET.keys().isdisjoint(options) and not snakemake_options.verbose and (is_local or snakemake_options.dryrun):
+        options += ["--quiet", "rules", "reason", "host"]
     if runs_jobs:
-        # The logger plugin may be missing after a checkout is updated. In that case, use Snakemake's default logger.
-        if "--logger" not in options and find_spec("snakemake_logger_plugin_rich") is not None:
-            options += ["--logger", RUN_LOGGER]
-            keep_lines_whole()
-            if _QUIET.keys().isdisjoint(options):
-                progress = JobLines()
         click.echo(f"Results go to {results}", err=True)
 
-    # A dry run prints a summary table instead of Snakemake's long job list, unless --quiet or --verbose is given.
-    planned = None
-    if snakemake_options.dryrun and not snakemake_options.verbose and _QUIET.keys().isdisjoint(options):
-        planned = JobTable()
-        LOGGER.addFilter(planned)
-    options = ["--snakefile", str(shipped_file("Snakefile")), *options]
-    with progress, each_warning_once() as shown:
-        all_targets = targets or [transfer_table, "all"]
-        status, missing = _run_what_is_possible(options, files, all_targets, results if runs_jobs else None)
-        summary = shown.without_repetitions(_where_to_look(results, targets)) if runs_jobs and not status else []
-    if planned and planned.text():
-        click.echo(f"{planned.text()}. Add --quiet host to see the files and resources of each job.")
-    if summary:
-        click.echo("\n".join(summary))
-    if missing:
-        raise SupError(missing)
+    with sharing_warnings():
+        status, files, errors = _run_what_is_possible(options, files, targets or [transfer_table, "all"], results)
+        if runs_jobs and not status and not targets and not _has_current_report(results):
+            report = ["--report", str(results / "report.html"), "--quiet", "all"]
+            status = _run_snakemake([*options, *report], files, ["all"])
+        for line in _where_to_look(results, targets) if runs_jobs and not status else ():
+            if not line.startswith("warning: ") or is_new_warning(line):
+                click.echo(line)
+    if errors:
+        raise SupError("\n".join(["some results are missing:", *errors]))
     raise SystemExit(status)
 
 
 def _run_what_is_possible(
-    options: list[str], files: list[str], targets: list[str], results: Path | None
-) -> tuple[Any, str]:
-    """Run Snakemake, and restart it without the white-box SUPs of networks that turn out to have no gradients.
-
-    ``results`` is the results folder, or None if no job runs.
+    options: list[str], files: list[str], targets: list[str], results: Path
+) -> tuple[Any, list[str], list[str]]:
+    """Run Snakemake, and restart it without whatever could not be downloaded, or has no gradients.
 
     Returns:
-        The exit status of the last run, and a message about missing results (empty if the results are complete).
+        The exit status and the configuration files of the last run, and the errors that the restarts have avoided.
     """
-    from supcore.workflow.jobs.missing_gradients import MissingGradients
+    import yaml
+    from snakemake.utils import update_config
 
-    if results is None:
-        return _run_without_missing_files(options, files, targets)
-    gradients = MissingGradients(results)
-    status, missing = _run_without_missing_files(options, files, targets)
-    while status and gradients.read_notes():
-        click.echo("Continuing without white-box SUPs for networks that have no gradients", err=True)
-        status, missing = _run_without_missing_files(options, [*files, str(gradients.overlay)], targets)
-    return status, "\n".join(filter(None, [*gradients.errors, missing]))
+    from supcore.utils.files import write_text
+    from supcore.workflow.fingerprints.planner import end_runs
+    from supcore.workflow.jobs.detours import left_out
 
-
-def _run_without_missing_files(options: list[str], files: list[str], targets: list[str]) -> tuple[Any, str]:
-    """Run Snakemake. If published files cannot be obtained, rerun it without the results that depend on them.
-
-    Returns:
-        Snakemake's exit status, and a message about the missing files (empty if no file is missing).
-    """
-    from supcore.workflow.launch.skip_unavailable import GoOnWithout, able_to_go_on
-
-    # The last --configfile replaces an earlier one among the options.
-    try:
-        with able_to_go_on():
-            return _run_snakemake([*options, *(["--configfile", *files] if files else []), "--", *targets]), ""
-    except GoOnWithout as request:
-        without = request
-
-    names = ", ".join(without.names)
-    details = "\n".join(without.lines)
-    targets = [target for target in targets if target not in without.lost]
-    status = 1
-    if targets:
-        click.echo(f"Continuing without {names}, because required files could not be obtained:\n{details}", err=True)
-        status = _run_snakemake([*options, "--configfile", *files, str(without.overlay), "--", *targets])
-    return status, f"the results lack {names}, because required files could not be obtained:\n{details}"
+    overlays: dict[str, dict[str, Any]] = {}
+    errors: dict[str, None] = {}
+    while True:
+        try:
+            status = _run_snakemake(options, [*files, *overlays], targets)
+        finally:
+            failures = [failure for failure in end_runs() if failure.detour and failure.error not in errors]
+        if not status or not failures:
+            return status, [*files, *overlays], list(errors)
+        for failure in failures:
+            errors[failure.error] = None
+            for name, settings in failure.detour.items():
+                overlay = str(results.absolute() / name)
+                update_config(overlays.setdefault(overlay, {}), settings)
+                write_text(overlay, f"# Settings that supcore run added to go on.\n{yaml.safe_dump(overlays[overlay])}")
+        without = ", ".join(left_out(overlays)) or "white-box SUPs for networks that have no gradients"
+        click.echo(f"Continuing without {without}, with the settings in {', '.join(overlays)}", err=True)
 
 
 def _sorted_arguments(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
@@ -221,35 +195,28 @@ def _may_be_value(word: str, option: str, *, is_first: bool) -> bool:
     return True
 
 
-def _run_snakemake(command: list[str]) -> Any:
+def _run_snakemake(options: list[str], files: list[str], targets: list[str]) -> Any:
     """Run Snakemake in this process, and return its exit status."""
-    from supcore.workflow.snakemake_internals import LOGGER, lacks_statistics, names_file_of_report, run_command
+    from snakemake.cli import main
+    from snakemake.logging import logger
 
     let_jobs_print_any_letter()
-    LOGGER.addFilter(lambda record: not names_file_of_report(record))
-    LOGGER.addFilter(lambda record: not lacks_statistics(record))
-    LOGGER.addFilter(_create_missing_logs)
+    logger.addFilter(_has_news)
+    status = None
     with continuable() as interruptions:
-        status = run_command(command)
+        try:
+            # The last --configfile replaces an earlier one among the options.
+            main([*options, *(["--configfile", *files] if files else []), "--", *targets])
+        except SystemExit as end:
+            status = end.code
     if interruptions:  # Snakemake reports Ctrl-C like a failed job, after which the caller might restart it
         raise SystemExit(status)
     return status
 
 
-def _create_missing_logs(record: logging.LogRecord) -> bool:
-    """Create the missing log files of a failed job, because the `rich` logger fails without them.
-
-    A job that ends early, for example after Ctrl-C, has written no log. This logging filter always returns True.
-    """
-    from snakemake_interface_logger_plugins.common import LogEvent
-
-    if getattr(record, "event", None) == LogEvent.JOB_ERROR:
-        for name in getattr(record, "log", ()):
-            log = Path(name)
-            if not log.exists():
-                log.parent.mkdir(parents=True, exist_ok=True)
-                log.write_text("The job ended before it wrote anything.\n", encoding="utf-8")
-    return True
+def _has_news(record: logging.LogRecord) -> bool:
+    """Hide the warning that a job's time and memory are unavailable, which Snakemake prints for every job on macOS."""
+    return not record.getMessage().startswith("Benchmark: unable to collect")
 
 
 def _has_current_report(results: Path) -> bool:
@@ -264,17 +231,6 @@ def _has_current_report(results: Path) -> bool:
         return (results / "report.html").stat().st_mtime >= max(path.stat().st_mtime for path in shown)
     except OSError:
         return False
-
-
-def _end_without_jobs(record: logging.LogRecord) -> bool:
-    """Logging filter that exits before Snakemake rebuilds the report if no job has to run. It drops no records."""
-    from supcore.workflow.snakemake_internals import LOGGER, says_nothing_to_do
-
-    if says_nothing_to_do(record):
-        LOGGER.removeFilter(_end_without_jobs)
-        LOGGER.handle(record)
-        raise SystemExit(0)
-    return True
 
 
 def config_file(name: str | Path) -> str:

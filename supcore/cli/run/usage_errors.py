@@ -8,10 +8,10 @@ from importlib.util import find_spec
 from io import StringIO
 
 import click
+from snakemake.cli import get_argument_parser, parse_args
 
 from supcore.errors import SupError
 from supcore.utils.files.package_files import shipped_file
-from supcore.workflow.snakemake_internals import argument_parser, read_options
 
 # The options that can select SLURM on the command line. Each is followed by at most one value.
 _CLUSTER_OPTION = re.compile(r"(--workflow-profile|--profile|--executor|-e|--slurm-[\w-]+)(?P<value>=.*)?")
@@ -23,7 +23,7 @@ class MissingPluginError(SupError):
 
 def parsed_options(options: list[str]) -> Namespace:
     """Parse Snakemake's options, and check the profiles that they select. The result excludes the profiles' values."""
-    parser = argument_parser()
+    parser = get_argument_parser()
     parser.prog = "supcore run"
     parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's usage text has about 100 lines
     printed = StringIO()
@@ -36,12 +36,13 @@ def parsed_options(options: list[str]) -> Namespace:
             raise
         raise _usage_error(printed.getvalue()) from None
 
-    profile_error = ""
     if parsed.profile or parsed.workflow_profile:
-        with suppress(Exception):  # Snakemake itself reports non-usage errors concisely at startup
-            profile_error = read_options(["--snakefile", str(shipped_file("Snakefile")), *options])._profile_error
-    if ": error: " in profile_error:
-        raise _usage_error(profile_error)
+        try:
+            with redirect_stderr(printed), suppress(Exception):  # Snakemake reports other errors concisely at startup
+                parse_args(["--snakefile", str(shipped_file("Snakefile")), *options])
+        except SystemExit:
+            if ": error: " in printed.getvalue():
+                raise _usage_error(printed.getvalue()) from None
     return parsed
 
 
@@ -66,5 +67,5 @@ def without_cluster(options: Sequence[str]) -> list[str]:
         if not cluster_option and not is_value:
             kept.append(word)
         awaits_value = cluster_option is not None and cluster_option["value"] is None
-    # Override any profile that an environment variable selects. The `dryrun` executor avoids treating the run as local.
-    return [*kept, "--profile", "none", "--executor", "dryrun"]
+    # Override any profile that an environment variable selects. With --jobs, the run does not count as local.
+    return [*kept, "--profile", "none", "--executor", "dryrun", "--jobs", "100"]

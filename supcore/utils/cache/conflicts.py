@@ -9,9 +9,10 @@ from collections.abc import Iterator
 from functools import cached_property
 from itertools import chain
 
-from supcore.utils.cache.graph import SETTING, JobNode
+from supcore.utils.cache.graph import JobNode
 from supcore.utils.cache.hashing import HashCache
 from supcore.utils.cache.record import Record, hashes_by_path, read_record
+from supcore.utils.cache.result import SETTING
 from supcore.utils.cache.stale_reasons import Change
 
 _UNKNOWN_HASH = "not the stored one"

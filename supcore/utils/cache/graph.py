@@ -16,40 +16,26 @@ from pathlib import Path
 from typing import Protocol
 
 from supcore.utils.cache.hashing import HashCache, digest_of
-from supcore.utils.cache.record import Record, hashes_by_path
+from supcore.utils.cache.record import Origins, Record
 from supcore.utils.cache.restore import Copy
-from supcore.utils.cache.result import UNLISTED, Result
+from supcore.utils.cache.result import SETTING, SOURCES, UNLISTED, Result
 from supcore.utils.cache.stale_reasons import Change
-
-# The key in `Record.origins` for a hash of user files that comes from a setting instead of from an input path.
-SETTING = "<setting>"
-SOURCES = "<sources>"  # the key for a hash of the paths of these files
 
 
 class Job(Protocol):
     """The interface to one of the scheduler's jobs."""
 
-    inputs: list[str]
-    outputs: list[str]
+    is_asked_for: bool  # whether the user has forced the job
+    log: str | None
+    benchmark: str | None  # the file that stores the job's run time and memory usage
 
     @property
-    def is_asked_for(self) -> bool:
-        """Whether the user has forced the job to run."""
+    def inputs(self) -> list[str]:
+        """The paths of the files that the job reads."""
 
     @property
-    def targets(self) -> list[str]:
-        """The outputs that the user has requested as targets."""
-
-    @property
-    def log(self) -> str | None:
-        """The path of the job's log."""
-
-    @property
-    def benchmark(self) -> str | None:
-        """The path of the file that stores the job's run time and memory usage."""
-
-    def mark_finished(self) -> None:
-        """Notify the scheduler that the job's outputs have been restored."""
+    def outputs(self) -> list[str]:
+        """The paths of the files that the job writes."""
 
 
 class JobNode:
@@ -98,7 +84,8 @@ class JobNode:
 
     def look(self, hash_cache: HashCache) -> None:
         """Compute the node's current fingerprint, its output hashes and its settings hash, ``recipe``."""
-        self.present = self.result.present(hash_cache)
+        # Nothing is compared with a new listing, and its job hashes the listed files, which is slow.
+        self.present = self.result.present(hash_cache, hashes_listed=not self.is_new)
         self.present.outputs = self.result.output_hashes(hash_cache)
         settings = self.present.settings | {self.result.hashed_setting: None}
         self.recipe = digest_of([settings, self.present.selection, [each.recipe for each in self.makers.values()]])[:16]
@@ -154,12 +141,12 @@ class JobNode:
             return kind.repeats and bool(kind.source) and not kind.is_listing
         return kind.repeats
 
-    def origins(self) -> dict[str, dict[str, str]]:
+    def origins(self) -> Origins:
         """Return the ``origins`` entry of the provenance record, which describes how the inputs were produced."""
         known = dict(self.recorded.origins) if self.recorded else {}
         for maker in self.makers.values():
             known |= maker.recorded.origins if maker.recorded else {}
-        origins: dict[str, dict[str, str]] = {maker.recipe: {} for maker in self.makers.values()}
+        origins: Origins = {maker.recipe: {} for maker in self.makers.values()}
         for node in self._ancestors - {self}:
             files = known.get(node.recipe, {}) | node._users_files()
             if files:
@@ -167,15 +154,7 @@ class JobNode:
         return origins
 
     def _users_files(self) -> dict[str, str]:
-        """Return the known hashes of the files that this node reads and that no other node produces."""
-        files: dict[str, str] = {}
-        for record in filter(None, (self.recorded, self.present)):
-            hashes = hashes_by_path(self.result.inputs, record.inputs) | record.opened
-            hashes[SETTING] = record.settings.get(self.result.hashed_setting)
-            if hashes[SETTING] and record.sources:
-                hashes[SOURCES] = digest_of(record.sources)
-            files |= {name: digest for name, digest in hashes.items() if digest and name not in self.makers}
-        return files
+        return self.result.users_files(filter(None, (self.recorded, self.present)), self.makers)
 
     def is_origin_of(self, record: Record, hash_cache: HashCache) -> bool:
         """Return whether a downstream provenance ``record`` matches this node's current settings and user files."""
@@ -192,7 +171,7 @@ class JobNode:
         return self.recipe in record.origins
 
 
-def nodes_to_run(nodes: Mapping[str, JobNode], others: Iterable[Job]) -> set[JobNode]:
+def nodes_to_run(nodes: Mapping[str, JobNode], wanted: Iterable[str]) -> set[JobNode]:
     """Select the nodes that must run.
 
     These are the stale and forced nodes, the nodes whose missing outputs are needed, and all nodes whose inputs may
@@ -200,26 +179,24 @@ def nodes_to_run(nodes: Mapping[str, JobNode], others: Iterable[Job]) -> set[Job
 
     Args:
         nodes: all nodes, keyed by output path.
-        others: the jobs that have no fingerprint and will run.
+        wanted: the files that must exist after the run.
     """
-    needed: set[str] = set()
+    needed = set(wanted)
+    opened: set[str] = set()
     changing: set[str] = set()
-    for job in others:
-        needed.update(job.inputs)
-        changing.update(job.outputs)
-
     running: set[JobNode] = set()
     state = None
     while state != (len(running), len(changing)):
         state = (len(running), len(changing))
         for node in dict.fromkeys(nodes.values()):
             follows = not changing.isdisjoint(chain(*node.result.inputs.values()))
-            is_needed = not node.absent.isdisjoint(needed) or not node.absent.isdisjoint(node.job.targets)
-            if node.result.name in needed:
+            is_needed = not node.absent.isdisjoint(needed)
+            if node.result.name in opened:
                 is_needed |= not all(map(os.path.exists, node.result.kind.read_with_it(node.result)))
             if node.changes or node.is_asked_for or follows or is_needed:
                 running.add(node)
                 needed.update(node.job.inputs)
+                opened.update(node.job.inputs if node.result.kind.opens_listed else ())
                 changing.add(str(node.result.record_file))
                 if follows or not node.is_predictable:
                     changing.update(node.result.files)

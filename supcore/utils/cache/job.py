@@ -6,18 +6,21 @@ outputs as unfinished while the job writes them, so that the files of a killed j
 """
 
 import logging
+import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
+from supcore.utils.cache.archive import discard
 from supcore.utils.cache.hashing import HashCache
 from supcore.utils.cache.kind import Kind
-from supcore.utils.cache.messages import Order, hand_in, order_of
-from supcore.utils.cache.record import Record
+from supcore.utils.cache.messages import Order, Receipt, answer_of, hand_in, order_of
+from supcore.utils.cache.record import Record, hashes_by_path
 from supcore.utils.cache.restore import DISPLACED_NOTE, Copy, ResultArchive, in_place, offers
 from supcore.utils.cache.result import Result
 from supcore.utils.cache.stale_reasons import Change
@@ -44,23 +47,32 @@ class Work:
     """
 
     def __init__(self, result: Result, log: str, kind_named: Callable[[str], Kind]) -> None:
-        order = order_of(result.name)
+        self.order = order_of(result.name) or Order()
         self._result = result
         self._log = log
-        self._has_order = order is not None
-        self.order = order or Order()
         result.count_script(self.order.script)
+        result.inputs = self.order.files or result.inputs
         self._archive = ResultArchive(result)
         self._stored = [Copy(Path(folder), places, is_foreign=True) for folder, places in self.order.stored]
         self._hash_cache = HashCache()
+        self._inputs = dict(self.order.inputs)
+        self._origins = dict(self.order.origins)
+        self._has_new_input = False
 
         result.declare(self._hash_cache)
-        for name, outputs in self.order.makers:
-            kind_named(name).declare(outputs, self._hash_cache)
-        for path, digest in self.order.inputs.items():
+        for name, (kind, outputs) in self.order.makers.items():
+            kind_named(kind).declare(outputs, self._hash_cache)
+            receipt = answer_of(name, self.order.run, Receipt)
+            if receipt is not None:
+                self._has_new_input |= not receipt.is_reused
+                for path in self._inputs.keys() & receipt.outputs.keys():
+                    self._inputs[path] = receipt.outputs[self._hash_cache.stand_ins.get(path, path)]
+                for recipe, files in receipt.origins.items():
+                    self._origins[recipe] = self._origins.get(recipe, {}) | files
+        for path, digest in self._inputs.items():
             if path in self.order.absent or self._hash_cache.of(path) is None:
                 self._hash_cache.assume(path, digest)
-        _check_inputs(self.order.inputs, self._hash_cache)
+        _check_inputs(self._inputs, self._hash_cache)
         self._present = result.present(self._hash_cache)
 
     def is_in_place(self) -> bool:
@@ -69,7 +81,7 @@ class Work:
         present = replace(self._present, outputs=self._result.output_hashes(self._hash_cache.anew()))
         if recorded is None or self._changes(in_place(self._result), recorded, present):
             return False
-        self._hand_in(recorded)
+        self._hand_in(recorded, is_reused=True)
         return True
 
     def take_kept(self) -> bool:
@@ -79,8 +91,14 @@ class Work:
         if noun:  # archive any result that a concurrent run with different settings has written
             self._archive.put(None)
         self._archive.rescue(self._present, self._hash_cache)
+        if self.order.is_forced:
+            self._archive.retire()
+        if result.kind.quotes_records and self._has_new_input and not self.order.dropped:
+            return False
+        if not all(map(os.path.exists, result.kind.read_with_it(result))):
+            return False
         reasons = []
-        stored = [] if self.order.forced_by else self._stored
+        stored = [] if self.order.is_forced else self._stored
         for copy in offers(result, stored, self._present, self._hash_cache, can_run=True):
             records = copy.records(result, self._present, self._hash_cache)
             if records is None:
@@ -91,10 +109,20 @@ class Work:
                 if self._archive.replace_with(copy, records[0], self._present, self._hash_cache, self._log):
                     logger.warning(DISPLACED_NOTE)
                 result.kind.settle(result, self._hash_cache)
-                self._hand_in(records[0])
+                record = records[0]
+                if self.order.run and self.order.settings_count:
+                    record = result.completed(*records, self._origins)
+                if record != records[0]:
+                    result.write(record)
+                    rewritten = self._archive.put(self._log)
+                    if not copy.is_foreign and copy != rewritten:  # it would count as another version
+                        discard([copy.folder])
+                self._hand_in(record, is_reused=True)
                 return True
             if not copy.is_foreign:
                 reasons.append((copy.folder, ", ".join(change.words for change in changes)))
+        if self.order.dropped and not all(Path(path).exists() for path in chain(*result.inputs.values())):
+            raise SupError(f"{result.name}: has changed since this run was planned; restart the run")
         if reasons and noun:
             logger.info("replacing the previous %s (archived in %s) because of these changes: %s", noun, *reasons[0])
         return False
@@ -122,7 +150,7 @@ class Work:
         mark.parent.mkdir(parents=True, exist_ok=True)
         mark.touch()
         # Manifests and other file listings are not rechecked, because rehashing all listed files would take too long.
-        files = {path: digest for path, digest in self.order.inputs.items() if path not in self.order.listings}
+        files = {path: digest for path, digest in self._inputs.items() if path not in self.order.listings}
         try:
             with checked_writes(partial(_check_replaced, files, self._hash_cache.anew(), {})):
                 yield
@@ -133,18 +161,39 @@ class Work:
         if not result.has_provenance:
             write_json(result.record_file, {"fingerprint": self.fingerprint()})
         mark.unlink(missing_ok=True)
-        self._hand_in(result.recorded(self._hash_cache))
-        if result.kind.noun(result):  # archive now: an interrupted scheduler may delete the finished outputs
-            self._archive.put(self._log)
+        self._hand_in(result.recorded(self._hash_cache), is_reused=False)
 
     def fingerprint(self) -> dict[str, Any]:
         """Return the fingerprint to store in the provenance file, including the hashes of the written outputs."""
         outputs = self._result.output_hashes(self._hash_cache.anew())
-        return replace(self._present, outputs=outputs, opened=self._result.kind.opened(self._result)).stored_form()
+        opened = self._result.kind.opened(self._result)
+        return replace(self._present, outputs=outputs, opened=opened, origins=self._origins).stored_form()
 
-    def _hand_in(self, record: Record | None) -> None:
-        if self._has_order:
-            hand_in(self._result.name, record)
+    def _hand_in(self, record: Record | None, *, is_reused: bool) -> None:
+        """Tell the scheduler and later jobs what the result is.
+
+        Raises:
+            SupError: an output has changed, but the run keeps results that were computed from its previous version.
+        """
+        if record is None or not self.order.run:
+            return
+        result = self._result
+        outputs = hashes_by_path(result.outputs, record.outputs)
+        origins = self._origins | {self.order.recipe: result.users_files([record], self._inputs)}
+        origins = {recipe: files for recipe, files in origins.items() if files}
+        hand_in(result.name, self.order.run, Receipt(outputs, origins, is_reused))
+
+        hash_cache = self._hash_cache.anew()
+        expected = self.order.expected
+        differing = [path for path, (digest, _) in expected.items() if hash_cache.of(path) not in (None, digest)]
+        if differing or result.kind.noun(result):  # the scheduler deletes the outputs of a failed or cancelled job
+            self._archive.put(self._log)
+        if differing:
+            raise SupError(
+                f"{differing[0]}: was recomputed, but differs from the file that {expected[differing[0]][1]} was "
+                "computed from; restore the original file and its metadata file, or restart the run to recompute all "
+                "downstream results"
+            )
 
 
 def _check_inputs(hashes: Mapping[str, str | None], hash_cache: HashCache) -> None:

@@ -36,6 +36,9 @@ class Kind:
         is_quick: whether the result only presents other results, like a table. Regenerated if its provenance is lost.
         repeats: whether rerunning the job produces identical bytes, as for a download or a conversion.
         is_listing: whether the first output lists user files and is identified by their hash, which is slow to compute.
+        opens_listed: whether the job opens the files that its inputs list.
+        quotes_records: whether the result repeats facts from the metadata files of its inputs, such as warnings. It
+            is then regenerated even if an input was recomputed with the same contents.
         source: the name of the setting that contains the hash of the user's source files, or None while these files are
             missing. Empty if the result has no source files.
         copies: the number of replaced versions to retain, if they were expensive to compute.
@@ -51,6 +54,8 @@ class Kind:
     is_quick: bool = False
     repeats: bool = False
     is_listing: bool = False
+    opens_listed: bool = True
+    quotes_records: bool = False
     source: str = ""
     copies: int = 0
     companions: tuple[str, ...] = ()
@@ -70,6 +75,10 @@ class Kind:
     def describe(self, result: Result, hash_cache: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return the ``settings`` and ``selection`` entries of the current fingerprint, as JSON-serializable values."""
         return result.params | {"wildcards": result.wildcards}, {}
+
+    def listed(self, result: Result, hash_cache: HashCache) -> str | None:
+        """Return the hash of the files that a listing selects; None if they are missing."""
+        return None
 
     def source_paths(self, params: Mapping[str, Any]) -> list[str]:
         """Return the paths of the files that the setting ``source`` is the hash of, given all params of a job."""
@@ -147,5 +156,5 @@ class Kind:
         """
 
     def read_with_it(self, result: Result) -> list[str]:
-        """Return the additional input files that every job needs in order to read this result."""
+        """Return the other paths that every job needs in order to read this result. If one is missing, its job runs."""
         return []

@@ -1,14 +1,14 @@
-"""Pass information between the scheduler and a job, which run in different processes.
+"""Pass information between the scheduler and its jobs, which run in different processes.
 
-An :class:`Order` goes from the scheduler to the job. It contains the input hashes that the run was planned with,
-whether the job was forced, and the stored copies that the job may reuse. A *receipt* goes back, and contains the
-provenance record of the finished result. Both are small JSON files in ``.snakemake/supcore``.
+An :class:`Order` goes from the scheduler to a job. A :class:`Receipt` or a :class:`Failure` goes back, and later jobs
+of the same run read the receipts, too. All are small JSON files in ``.snakemake/supcore``.
 """
 
 from dataclasses import asdict, dataclass, field
+from typing import Any
 
 from supcore.utils.cache.hashing import note, recall
-from supcore.utils.cache.record import Files, Record
+from supcore.utils.cache.record import Files, Origins
 
 
 @dataclass(frozen=True)
@@ -16,30 +16,71 @@ class Order:
     """The information that the scheduler passes to a job. The defaults apply to a job started without a scheduler.
 
     Attributes:
-        inputs: the hashes of the inputs that other jobs produce, keyed by path.
+        run: an identifier of the run.
+        inputs: the planned hashes of the inputs that other jobs produce, keyed by path; None if not known yet.
         listings: the inputs that list other files, such as dataset manifests.
         absent: the ``listings`` whose listed files are missing.
-        makers: the result type's name and the outputs of each job that produces an input.
+        makers: the result type's name and the outputs of each job that produces an input, keyed by its first output.
+        files: all inputs of the job, if some are ``dropped``.
+        dropped: the positions of the missing inputs that the job does not need, because its result is current.
+        expected: for outputs that a kept result was computed from, the hash that they had, and that result.
+        recipe: the hash of the settings of this job and of all upstream jobs.
+        origins: the entry ``origins`` of the provenance record, as far as it is known before the run.
         settings_count: False if the user has asked to compare only files.
-        forced_by: an identifier of the run if the user has forced the job; otherwise empty.
+        is_forced: whether the user has forced the job.
         stored: the folder and the file paths of each copy in a stored run that the job may reuse.
         script: the hash of a user's script, which only the scheduler can locate; empty for other jobs.
     """
 
+    run: str = ""
     inputs: dict[str, str | None] = field(default_factory=dict)
     listings: list[str] = field(default_factory=list)
     absent: list[str] = field(default_factory=list)
-    makers: list[tuple[str, Files]] = field(default_factory=list)
+    makers: dict[str, tuple[str, Files]] = field(default_factory=dict)
+    files: Files = field(default_factory=dict)
+    dropped: dict[str, list[int]] = field(default_factory=dict)
+    expected: dict[str, tuple[str, str]] = field(default_factory=dict)
+    recipe: str = ""
+    origins: Origins = field(default_factory=dict)
     settings_count: bool = True
-    forced_by: str = ""
+    is_forced: bool = False
     stored: list[tuple[str, dict[str, str]]] = field(default_factory=list)
     script: str = ""
 
 
+@dataclass(frozen=True)
+class Receipt:
+    """What a job has produced. Unlike its provenance record, runs that share the result cannot overwrite this.
+
+    Attributes:
+        outputs: the hashes of the outputs, keyed by path.
+        origins: the user's files behind this result and all upstream results.
+        is_reused: whether the job has found its result instead of computing it.
+    """
+
+    outputs: dict[str, str | None]
+    origins: Origins
+    is_reused: bool
+
+
+@dataclass(frozen=True)
+class Failure:
+    """Why a job has failed.
+
+    Attributes:
+        error: one line with the remedy.
+        log: the path of the job's log.
+        detour: settings with which the run can go on without this job; empty if there are none.
+    """
+
+    error: str
+    log: str
+    detour: dict[str, Any] = field(default_factory=dict)
+
+
 def give_order(result: str, order: Order) -> None:
-    """Store an :class:`Order` for the job that produces ``result``, and clear that job's previous report."""
+    """Store an :class:`Order` for the job that produces ``result``."""
     note(f"order of {result}", asdict(order))
-    hand_in(result, None)
 
 
 def order_of(result: str) -> Order | None:
@@ -50,12 +91,12 @@ def order_of(result: str) -> Order | None:
         return None
 
 
-def hand_in(result: str, record: Record | None) -> None:
-    """Send a job's provenance record to the scheduler, in a file that runs sharing the result cannot overwrite."""
-    note(f"receipt of {result}", record.stored_form() if record else None)
+def hand_in(result: str, run: str, answer: Receipt | Failure) -> None:
+    """Store the answer of a job. It replaces the answer of the same type from an earlier attempt or run."""
+    note(f"{type(answer).__name__} of {result}", {run: asdict(answer)})
 
 
-def receipt_of(result: str) -> Record | None:
-    """Return the provenance record that a job sent with :func:`hand_in`, or None if there is none."""
-    receipt = recall(f"receipt of {result}")
-    return Record(**receipt) if receipt else None
+def answer_of[Answer: (Receipt, Failure)](result: str, run: str, answer_type: type[Answer]) -> Answer | None:
+    """Return what the job of a result has handed in during a run, or None."""
+    values = (recall(f"{answer_type.__name__} of {result}") or {}).get(run)
+    return answer_type(**values) if values else None

@@ -14,6 +14,7 @@ FORMAT = 7
 
 Files = dict[str, list[str]]  # the input or output paths of a job, keyed by their names in the rule
 Hashes = dict[str, list[str | None]]  # the hashes of `Files`; None if a file was missing or its hash is unknown
+Origins = dict[str, dict[str, str]]  # the hashes of the user's files, keyed by the recipe of the job that read them
 
 
 @dataclass
@@ -41,7 +42,7 @@ class Record:
     opened: dict[str, str] = field(default_factory=dict)
     selection: dict[str, Any] = field(default_factory=dict)
     sources: list[str] = field(default_factory=list)
-    origins: dict[str, dict[str, str]] = field(default_factory=dict)
+    origins: Origins = field(default_factory=dict)
     touched: bool = False
     doubt: str = ""
     format: int = FORMAT

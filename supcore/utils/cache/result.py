@@ -5,7 +5,7 @@ two. The scheduler and the job build the same ``Result``, so they agree on the f
 """
 
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
@@ -13,15 +13,18 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.utils.cache.hashing import HashCache
+from supcore.utils.cache.hashing import HashCache, digest_of
 from supcore.utils.cache.kind import Kind
-from supcore.utils.cache.record import Files, Hashes, Record
+from supcore.utils.cache.record import Files, Hashes, Origins, Record, hashes_by_path
 from supcore.utils.cache.stale_reasons import Change, changed_settings
 from supcore.utils.files import read_json, write_json
 
 # The param in which a rule lists the params that do not affect its result, such as the folder of a cache.
 UNHASHED = "unhashed"
 SCRIPT = "hash of the script"  # the name of a setting, which no param can have
+# The key in `Record.origins` for a hash of user files that comes from a setting instead of from an input path.
+SETTING = "<setting>"
+SOURCES = "<sources>"  # the key for a hash of the paths of these files
 UNLISTED = "cannot be listed"  # replaces the hash of a listing whose files cannot be enumerated
 
 
@@ -125,9 +128,11 @@ class Result:
         self.kind.declare(self.inputs, hash_cache)
         self.kind.declare(self.outputs, hash_cache)
 
-    def present(self, hash_cache: HashCache) -> Record:
+    def present(self, hash_cache: HashCache, *, hashes_listed: bool = True) -> Record:
         """Return the current fingerprint of the job: its settings and input hashes, without output hashes."""
         settings, selection = self.kind.describe(self, hash_cache)
+        if self.kind.is_listing:
+            settings[self.kind.source] = self.kind.listed(self, hash_cache) if hashes_listed else UNLISTED
         hashes = {name: list(map(hash_cache.of, paths)) for name, paths in self.inputs.items()}
         return Record(settings, hashes, selection=selection, sources=self.sources)
 
@@ -139,7 +144,28 @@ class Result:
                 places[name] = [copies[path] for path in paths]
         return self.kind.output_hashes(self, places, hash_cache)
 
+    def users_files(self, records: Iterable[Record], made: Collection[str]) -> dict[str, str]:
+        """Return the hashes that the records have of the files that the job reads, except for the ``made`` ones."""
+        files: dict[str, str] = {}
+        for record in records:
+            hashes = hashes_by_path(self.inputs, record.inputs) | record.opened
+            hashes[SETTING] = record.settings.get(self.hashed_setting)
+            if hashes[SETTING] and record.sources:
+                hashes[SOURCES] = digest_of(record.sources)
+            files |= {name: digest for name, digest in hashes.items() if digest and name not in made}
+        return files
+
     # ---- the provenance record ----
+
+    def completed(self, recorded: Record, present: Record, origins: Origins | None) -> Record:
+        """Return the record of a current result with all hashes that are known now, so that changes can be detected."""
+        record = recorded.with_hashes(present)
+        record.selection = present.selection
+        if not self.kind.source or present.settings.get(self.kind.source) is not None:  # the files may have moved
+            record.sources = present.sources
+        if origins is not None:
+            record.origins = origins
+        return record
 
     def recorded(self, hash_cache: HashCache, file: Path | None = None) -> Record | None:
         """Read the result's provenance record, or its copy in ``file``. Return None if it is missing or damaged."""

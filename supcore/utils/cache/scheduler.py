@@ -1,71 +1,59 @@
 """The cache as seen from the scheduler: select the jobs to run, and protect their previous results.
 
 :class:`Run` represents one invocation of the scheduler. It collects the jobs and has them checked for staleness. It
-archives a result before its job starts, and restores the result if the job fails. After a successful job, it deletes
-the copies that are no longer needed.
+archives a result before its job can start. At the end, it restores the results of failed jobs, and deletes the copies
+that are no longer needed.
 """
 
-from collections.abc import Callable, Collection, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from uuid import uuid4
 
 from supcore.errors import SupError, UnreadableError
 from supcore.utils.cache.graph import Job, JobNode, nodes_to_run
-from supcore.utils.cache.messages import Order, give_order, receipt_of
+from supcore.utils.cache.messages import Failure, Order, Receipt, answer_of, give_order
 from supcore.utils.cache.record import hashes_by_path
-from supcore.utils.cache.restore import Copy, CopyError, ResultArchive, StoredRuns, in_stored_runs
+from supcore.utils.cache.restore import Copy, CopyError, ResultArchive
 from supcore.utils.cache.result import SCRIPT, Result
 from supcore.utils.cache.stale_reasons import Change
 from supcore.utils.cache.staleness import Mode, StalenessChecker
 
 
 class Run:
-    """The state of one scheduler invocation. The scheduler adds its jobs here, and reports when they start and end.
+    """The state of one scheduler invocation.
 
     Args:
         mode: the execution mode of the scheduler.
         warn: the function that prints a warning.
         settings_count: False if the user has asked to compare only files.
-        stored: maps each result folder of this run to the corresponding read-only folders of stored runs.
-        covered: the paths of the user's source files that the stored runs stand for, in addition to recorded paths.
 
     Attributes:
         nodes: the nodes, keyed by the path of each output.
-        unfinished: the nodes whose jobs have yet to run.
+        unfinished: the nodes whose jobs must run.
+        held: locks and files that are released when the run ends.
     """
 
-    def __init__(
-        self,
-        mode: Mode,
-        warn: Callable[[str], None],
-        *,
-        settings_count: bool,
-        stored: StoredRuns,
-        covered: Collection[str] = (),
-    ) -> None:
+    def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool) -> None:
         self.checker = StalenessChecker(mode, warn, settings_count=settings_count)
         self.nodes: dict[str, JobNode] = {}
         self.unfinished: set[JobNode] = set()
-        self._stored = stored
-        self._covered = covered
+        self.held = ExitStack()
         self._name = uuid4().hex
-        self._copies: dict[JobNode, Copy | None] = {}  # the result that was archived when each job started
-        self._benchmarks: dict[JobNode, tuple[bytes, bytes]] = {}  # provenance and benchmark file contents at job start
+        self._wanted: set[str] = set()
+        self._dropped: dict[JobNode, Mapping[str, list[int]]] = {}
+        self._copies: dict[JobNode, Copy | None] = {}  # the result that was archived for each job
+        self._benchmarks: dict[JobNode, bytes] = {}  # a job that only reuses its result must not replace these
 
-    # ---- the plan ----
-
-    def add(self, job: Job, result: Result) -> JobNode:
-        """Add a job to the dependency graph. The jobs that produce its inputs must be added first."""
+    def add(self, job: Job, result: Result, stored: list[Copy]) -> JobNode:
+        """Add a job with the copies of its result in stored runs. The jobs that produce its inputs must come first."""
         result.declare(self.checker.hash_cache)
-        node = JobNode(job, result, self.nodes, in_stored_runs(result, self._stored, self._covered))
+        node = JobNode(job, result, self.nodes, stored)
         self.nodes |= dict.fromkeys(job.outputs, node)
         return node
 
-    def decide(self, new_nodes: Iterable[JobNode], others: Iterable[Job]) -> None:
-        """Check new nodes for staleness, in order, and set ``unfinished`` to the nodes that must run.
-
-        ``others`` are the jobs without a fingerprint that will also run.
+    def decide(self, new_nodes: list[JobNode], wanted: Iterable[str]) -> None:
+        """Check new nodes in order, and add those that must run to ``unfinished``. ``wanted`` files must exist.
 
         Raises:
             CopyError: a current copy of a result cannot be restored.
@@ -79,97 +67,83 @@ class Run:
             except Exception as error:
                 # The staleness check can fail in a user's code or on a damaged provenance record.
                 node.changes = [Change(f"cannot be checked until its job runs ({error})")]
-        self.unfinished = nodes_to_run(self.nodes, others)
+        self._wanted.update(wanted)
+        self.unfinished |= nodes_to_run(self.nodes, self._wanted).intersection(new_nodes)
+        for node in self._dropped:
+            if not set(node.users).isdisjoint(new_nodes):  # these may expect certain outputs
+                self._give_order(node)
 
-    def forget(self, node: JobNode) -> None:
-        """Prepare for the deletion of a node's outputs, so that later runs do not restore them from the archive."""
-        result = node.result
-        archive = ResultArchive(result)
-        archive.tidy()
-        # Archive an expensive result that the user supplied, because no job produced it.
-        if result.kind.noun(result) and not result.kind.is_made_by_job(result.record_file):
-            archive.put(None)
-        archive.retire()
-        if not result.has_provenance:
-            result.record_file.unlink(missing_ok=True)
+    def start(self, node: JobNode, dropped: Mapping[str, list[int]]) -> None:
+        """Archive a result that the scheduler may delete, and send an :class:`Order` to its job.
 
-    # ---- the jobs ----
-
-    def start(self, node: JobNode) -> None:
-        """Archive a result before the scheduler deletes it, and send an :class:`Order` to the result's job."""
-        result = node.result
-        archive = ResultArchive(result)
-        self._copies[node] = archive.put(node.job.log)
-        if node.is_asked_for:
-            archive.retire()
-        elif node.job.benchmark:
+        Raises:
+            SupError: a result that will be replaced cannot be archived.
+        """
+        if node in self._dropped:
+            return
+        self._dropped[node] = {name: numbers for name, numbers in dropped.items() if numbers}
+        try:
+            self._copies[node] = ResultArchive(node.result).put(node.job.log)
+        except SupError:
+            if node in self.unfinished:  # a current result may be read-only
+                raise
+        if node.job.benchmark and not node.is_asked_for:
             with suppress(OSError):
-                self._benchmarks[node] = (result.record_file.read_bytes(), Path(node.job.benchmark).read_bytes())
+                self._benchmarks[node] = Path(node.job.benchmark).read_bytes()
+        self._give_order(node)
 
+    def _give_order(self, node: JobNode) -> None:
+        hash_cache = self.checker.hash_cache
         inputs = {}
         listings = []
         for path, maker in node.makers.items():
-            if maker not in self.unfinished and path in maker.result.files:
-                inputs[path] = self.checker.hash_cache.of(path)
+            if path in maker.result.files:
+                inputs[path] = None if maker in self.unfinished else hash_cache.of(path)
             if maker.result.kind.is_listing or maker.result.kind.stand_ins:
                 listings.append(path)
+        expected = {}
+        for user in set(node.users) - self.unfinished:
+            hashes = hashes_by_path(user.result.inputs, user.recorded.inputs if user.recorded else {})
+            for path in filter(hashes.get, node.result.files):
+                expected[path] = (str(hashes[path]), user.result.name)
+        makers = [maker.result for maker in node.makers.values()]
         order = Order(
+            run=self._name,
             inputs=inputs,
             listings=listings,
-            absent=[path for path in inputs if node.makers[path].lacks_listed],
-            makers=[(maker.result.kind.name, maker.result.outputs) for maker in dict.fromkeys(node.makers.values())],
+            absent=[path for path, digest in inputs.items() if digest and node.makers[path].lacks_listed],
+            makers={maker.name: (maker.kind.name, maker.outputs) for maker in makers},
+            files=node.result.inputs if self._dropped[node] else {},
+            dropped=dict(self._dropped[node]),
+            expected=expected,
+            recipe=node.recipe,
+            origins=node.origins(),
             settings_count=self.checker.settings_count,
-            forced_by=self._name if node.is_asked_for else "",
+            is_forced=node.is_asked_for,
             stored=[(str(copy.folder), dict(copy.places)) for copy in node.stored],
-            script=result.params.get(SCRIPT, ""),
+            script=node.result.params.get(SCRIPT, ""),
         )
-        give_order(result.name, order)
+        give_order(node.result.name, order)
 
-    def restore(self, node: JobNode) -> None:
-        """Restore the previous result from the archive after its job has failed."""
-        copy = self._copies.get(node)
-        if copy is not None and copy.folder.is_dir() and not Path(node.result.name).exists():
+    def end(self, *, has_pending_jobs: bool = False) -> list[Failure]:
+        """Restore the results of failed jobs, delete needless copies, and return the errors of the jobs."""
+        failures: list[Failure] = []
+        for node in () if has_pending_jobs else self._dropped:
+            result = node.result
+            archive = ResultArchive(result)
+            receipt = answer_of(result.name, self._name, Receipt)
+            is_deleted = not Path(result.name).exists()
+            if is_deleted:
+                failures += filter(None, [answer_of(result.name, self._name, Failure)])
             with suppress(OSError, SupError):  # the next run will find the archived copy
-                copy.take(node.result, None)
-                ResultArchive(node.result).tidy()
-
-    def finish(self, node: JobNode) -> None:
-        """After a successful job, delete obsolete archived copies of its result, and register the new output hashes.
-
-        Raises:
-            SupError: a recomputed output has changed, but the plan retains downstream results of its previous version.
-        """
-        result = node.result
-        contents = self.checker.hash_cache
-        with suppress(OSError):
-            ResultArchive(result).tidy()
-            record, benchmark = self._benchmarks.pop(node, (None, b""))
-            if node.job.benchmark and record == result.record_file.read_bytes():  # the job reused the old result
-                Path(node.job.benchmark).write_bytes(benchmark)
-
-        for path in node.job.outputs:
-            contents.forget(path)
-        written = result.recorded(contents)
-        node.recorded = receipt_of(result.name) or written
-        node.absent = set()
-        node.changes = []
-        node.is_asked_for = False
-        node.is_certain = True
-        self.unfinished.discard(node)
-        if node.recorded is None:
-            return
-        if node.recorded == written:
-            node.look(contents)
-            self.checker.complete(node, written)
-        for path, digest in hashes_by_path(result.outputs, node.recorded.outputs).items():
-            contents.assume(path, digest or contents.of(path))
-
-        for user in set(node.users) - self.unfinished:
-            kept = user.result.recorded(contents)
-            for path, digest in hashes_by_path(user.result.inputs, kept.inputs if kept else {}).items():
-                if path in result.files and digest not in (None, contents.of(path)):
-                    raise SupError(
-                        f"{path}: was recomputed, but differs from the file that {user.result.name} was computed "
-                        "from; restore the original file and its metadata file, or restart the run to recompute all "
-                        "downstream results"
-                    )
+                if is_deleted:
+                    # The scheduler deletes even the outputs of a job that was cancelled just after it had finished.
+                    copy = next(iter(archive), None) if receipt else self._copies.get(node)
+                    if copy is not None and copy.folder.is_dir():
+                        copy.take(result, None)
+                elif receipt and receipt.is_reused and node.job.benchmark and node in self._benchmarks:
+                    Path(node.job.benchmark).write_bytes(self._benchmarks[node])
+                if result.record_file.exists():
+                    archive.tidy()
+        self.held.close()
+        return failures

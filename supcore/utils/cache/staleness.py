@@ -31,17 +31,8 @@ _NO_RECORD = "has no provenance record"
 class Mode(Protocol):
     """The execution mode of one scheduler invocation, such as a dry run or ``--touch``."""
 
-    @property
-    def will_only_look(self) -> bool:
-        """Whether it is known from the start that no job will run."""
-
-    @property
-    def makes_results(self) -> bool:
-        """Whether jobs are about to be run or touched."""
-
-    @property
-    def only_touches(self) -> bool:
-        """Whether jobs are marked as done instead of run."""
+    makes_results: bool  # whether jobs are about to be run or touched
+    only_touches: bool  # whether jobs are marked as done instead of run
 
 
 class StalenessChecker:
@@ -49,23 +40,22 @@ class StalenessChecker:
 
     Args:
         mode: the execution mode of the scheduler.
-        warn: the function that prints a warning.
+        warn: the function that prints a warning, unless it has done so before.
         settings_count: False if the user has asked to compare only files.
     """
 
     def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool) -> None:
         self._mode = mode
-        self._warn = warn
-        self._told: set[str] = set()
+        self._tell = warn
         self.settings_count = settings_count
-        self.hash_cache = HashCache(may_write=not mode.will_only_look)
+        self.hash_cache = HashCache(may_write=mode.makes_results)
 
     def check(self, node: JobNode) -> None:
         """Set ``recorded``, ``changes`` and ``is_certain`` of a node. Its upstream nodes must be checked first."""
         result = node.result
-        if result.kind.is_listing and node.is_new:  # the job will hash the listed files, which is slow
-            return
         node.look(self.hash_cache)
+        if result.kind.is_listing and node.is_new:
+            return
         has_certain_inputs = all(maker.is_certain for maker in node.makers.values())
         written = result.recorded(self.hash_cache) if node.exists or result.record_file.exists() else None
         node.recorded = written
@@ -85,7 +75,7 @@ class StalenessChecker:
 
         if node.recorded is not None:
             if self._mode.makes_results and not node.changes:
-                self.complete(node, written)
+                self._complete(node, written)
             self._tell_of_doubts(node, node.recorded)
             self._count_as_recorded(node, node.recorded)
         if node.listed and (node.changes or node.absent):
@@ -201,7 +191,6 @@ class StalenessChecker:
         if has_displaced:
             self._tell(DISPLACED_NOTE)
         archive.tidy()
-        node.job.mark_finished()
         for path in copy.places:
             self.hash_cache.forget(path)
             with suppress(FileNotFoundError):
@@ -216,7 +205,7 @@ class StalenessChecker:
             if digest and not (self._mode.only_touches and self.hash_cache.of(path)):
                 self.hash_cache.assume(path, digest)
 
-    def complete(self, node: JobNode, written: Record | None) -> None:
+    def _complete(self, node: JobNode, written: Record | None) -> None:
         """Add missing hashes to the provenance record of a retained result, and update the result's stored paths.
 
         The added hashes allow later changes to be detected.
@@ -226,12 +215,8 @@ class StalenessChecker:
         # Leave the provenance record unchanged if it differs in settings that this run ignores.
         if result.changes(node.recorded, node.present, self.hash_cache):
             return
-        record = node.recorded.with_hashes(node.present)
-        record.selection = node.present.selection
-        if not node.lacks_source:  # the files may have moved
-            record.sources = node.present.sources
-        if node.is_certain and self.settings_count:
-            record.origins = node.origins()
+        origins = node.origins() if node.is_certain and self.settings_count else None
+        record = result.completed(node.recorded, node.present, origins)
         # Hashes from record formats without fingerprints can be converted only if the hashed files still exist.
         can_translate = node.recorded.format >= 5 or all(map(os.path.exists, [result.name, *node.makers]))
         with suppress(SupError, OSError):  # shared results may be read-only, and jobs report invalid files
@@ -243,7 +228,8 @@ class StalenessChecker:
 
     def touch(self, node: JobNode) -> None:
         """Mark a result as up to date by writing the current settings and file hashes to its provenance record."""
-        assert node.recorded is not None
+        if node.recorded is None:
+            return
         result = node.result
         with suppress(SupError):
             result.kind.settle(result, self.hash_cache)
@@ -270,11 +256,6 @@ class StalenessChecker:
             path = result.kind.opened_path(result, name)
             if self.hash_cache.of(path) is None:
                 self._tell(f"Warning: {path}: network dependency is missing; using its recorded hash")
-
-    def _tell(self, line: str) -> None:
-        if line not in self._told:
-            self._told.add(line)
-            self._warn(line)
 
 
 def _doubt_text(record: Record) -> str:

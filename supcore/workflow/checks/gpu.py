@@ -10,7 +10,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from supcore.utils import runtime
-from supcore.workflow.snakemake_internals import PlannedJob
+from supcore.workflow.fingerprints.planned_job import PlannedJob
 
 # The rules that build a user's network on a GPU. If the workflow is imported as a module, their names have a prefix.
 _CONVERTS_ON_GPU = re.compile(r"gpu_\w+_weights$")
@@ -64,9 +64,18 @@ def usable_gpus(limit: int | None) -> tuple[int, str | None] | None:
     return count, problem
 
 
+def cluster_has_gpus() -> bool:
+    """Return whether SLURM lists a GPU in any partition."""
+    command = ["sinfo", "--noheader", "--format=%G"]
+    try:
+        return "gpu" in subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout
+    except OSError, subprocess.SubprocessError:
+        return False
+
+
 def _needed_gpus(job: PlannedJob) -> int:
     """Return the number of GPUs that a job of one of our rules uses with ``device: cuda``."""
-    params, _, _ = job.named_lists()
+    params = job.params
     if "device" in params.get("settings", ()):
         return int(params.get("training", {}).get("processes", 1))
     return 1 if _CONVERTS_ON_GPU.search(job.rule_name) else 0

@@ -4,7 +4,7 @@ A job's *fingerprint* consists of its settings and the content hashes of its inp
 recomputed, if its recorded fingerprint differs from the current one.
 
 - ``kinds`` lists the result types that rules can declare.
-- ``planner`` runs in Snakemake's main process. It passes the jobs to the cache, and makes Snakemake run only those that
-  the cache selects.
+- ``stamps`` provides the input function of each rule, which tells Snakemake whether a job must run.
+- ``planner`` finds that out. It evaluates each upstream rule as a ``planned_job``, and passes these to the cache.
 - ``job`` runs inside a job. It reuses a current result, or records the fingerprint of the new one.
 """

@@ -4,10 +4,12 @@
 script to :class:`supcore.utils.cache.job.Work`, which reuses a current result or records the fingerprint of a new one.
 """
 
+import os
 from typing import Any
 
 from supcore.utils.cache.job import Work
 from supcore.workflow.fingerprints.kinds import kind, result_of
+from supcore.workflow.fingerprints.planned_job import STAMP, paths_by_name
 
 
 class Making(Work):
@@ -24,5 +26,9 @@ class Making(Work):
 
     def __init__(self, snakemake: Any) -> None:
         wildcards = dict(snakemake.wildcards.items())
-        result = result_of(snakemake.rule, wildcards, snakemake.params, snakemake.input, snakemake.output)
+        inputs, outputs = map(paths_by_name, (snakemake.input, snakemake.output))
+        result = result_of(snakemake.rule, wildcards, dict(snakemake.params.items()), inputs, outputs)
+        stamp = snakemake.input.get(STAMP)
+        if stamp:  # Snakemake refuses outputs that are older than an input
+            os.utime(stamp, (1, 1))
         super().__init__(result, str(snakemake.log[0]), kind)

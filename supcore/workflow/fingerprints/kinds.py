@@ -12,9 +12,10 @@ from supcore.errors import SupError, known_names
 from supcore.utils.cache.kind import Kind
 from supcore.utils.cache.record import Files
 from supcore.utils.cache.result import Result
+from supcore.workflow.fingerprints.planned_job import AWAITED
 from supcore.workflow.kinds.base import StereoKind, read_predictions, read_weights
 from supcore.workflow.kinds.evaluations import ErrorsBySup
-from supcore.workflow.kinds.manifests import ListedPairs, WrittenPairs
+from supcore.workflow.kinds.manifests import ClassMaps, DownloadedPairs, ListedPairs, WrittenPairs
 from supcore.workflow.kinds.pair_hashes import read_pairs
 from supcore.workflow.kinds.sups_and_weights import Sup, Weights
 
@@ -39,8 +40,8 @@ _KINDS = [
     StereoKind(""),
     StereoKind("downloaded weights", repeats=True),
     StereoKind("downloaded SUP", repeats=True),
-    StereoKind("downloaded data set", repeats=True),
-    StereoKind("downloaded class maps", repeats=True),
+    DownloadedPairs("downloaded data set", repeats=True),
+    ClassMaps("downloaded class maps", repeats=True),
     WrittenPairs("downloaded pairs", **_WRITTEN),
     WrittenPairs("rendered pairs", **_WRITTEN),
     ListedPairs(
@@ -54,14 +55,13 @@ _KINDS = [
     Weights("user's weights", readers=_readers(weights="weights"), source="content", repeats=True),
     Weights("converted weights", readers=_readers(weights="weights"), repeats=True),
     Weights("training", readers=_readers("training validation", "weights start teacher features"), uncounted=_IMAGES),
-    # The input `awaited` only delays the job until the clean evaluation has finished, and is never read.
-    Sup("optimized SUP", readers=_readers(_MANIFESTS, "weights"), uncounted=(*_IMAGES, "awaited")),
+    Sup("optimized SUP", readers=_readers(_MANIFESTS, "weights"), uncounted=_IMAGES),
     Sup("fixed SUP", repeats=True),
     StereoKind("predictions", **_MEASURED),
     StereoKind("errors", **_MEASURED),
     ErrorsBySup("errors by SUP", **_MEASURED),
-    StereoKind("table", is_quick=True),
-    StereoKind("summary", readers=_readers("pairs"), is_quick=True),  # reads only the pair names of a manifest
+    StereoKind("table", is_quick=True, quotes_records=True),
+    StereoKind("summary", readers=_readers("pairs"), is_quick=True, opens_listed=False),
     StereoKind("view of pairs", readers=_readers(_MANIFESTS, "weights"), uncounted=_IMAGES, is_quick=True),
 ]
 
@@ -78,21 +78,10 @@ def kind(name: str) -> Kind:
     raise SupError(f"{name}: unknown kind of result; {known_names(name, [known.name for known in _KINDS[1:]])}")
 
 
-def _kind_in(params: Any) -> Kind:
-    """Return the result type that a job's params declare, looked up by name because a job receives only a copy."""
-    declared = [value.name for value in params if isinstance(value, Kind)]
-    return kind(declared[0] if declared else "")
-
-
-def result_of(rule: str, wildcards: Mapping[str, str], params: Any, inputs: Any, outputs: Any) -> Result:
-    """Build the :class:`Result` of a job from Snakemake's params, inputs and outputs."""
-    return Result(_kind_in(params), rule, wildcards, dict(params.items()), _by_name(inputs), _by_name(outputs))
-
-
-def _by_name(files: Any) -> Files:
-    """Group Snakemake's input or output paths by name. Unnamed paths, which come first, get the name ``files``."""
-    named = {}
-    for name, value in files.items():
-        named[name] = [value] if isinstance(value, str) else list(value)
-    unnamed = list(files)[: len(files) - sum(map(len, named.values()))]
-    return {"files": unnamed} | named if unnamed else named
+def result_of(
+    rule: str, wildcards: Mapping[str, str], params: Mapping[str, Any], inputs: Files, outputs: Files
+) -> Result:
+    """Build the :class:`Result` of a job. Its type is looked up by name, because a job receives only a copy."""
+    name = next((value.name for value in params.values() if isinstance(value, Kind)), "")
+    read = {key: paths for key, paths in inputs.items() if key != AWAITED}
+    return Result(kind(name), rule, wildcards, params, read, outputs)

@@ -1,199 +1,254 @@
-"""Make Snakemake run only the jobs whose results are stale, forced, or missing and needed.
+"""Follow the inputs of the requested results upstream, and have the cache decide which jobs must run.
 
-Snakemake builds the job graph. For each rule with the input ``stamp``, :class:`Planner` then replaces Snakemake's
-timestamp comparison with the fingerprint comparison of ``supcore.utils.cache``. The planner also provides the reasons
-that a dry run prints, and has results archived and restored when their jobs start and fail.
+Snakemake calls input functions from the targets downward, but whether a result is stale depends on everything upstream
+of it. :class:`Planner` therefore evaluates the rules of these jobs itself, before it answers for the first of them.
 """
 
-from collections import Counter
-from collections.abc import Callable, Collection, Mapping, Sequence
+import atexit
+import os
+import sys
+from collections.abc import Iterable, Mapping
+from contextlib import chdir
+from enum import Enum, auto
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
-from supcore.errors import SupError
 from supcore.utils.cache.graph import JobNode
-from supcore.utils.cache.restore import ResultArchive
-from supcore.utils.cache.result import Result
+from supcore.utils.cache.hashing import note
+from supcore.utils.cache.messages import Failure
 from supcore.utils.cache.scheduler import Run
 from supcore.utils.files.package_files import SHIPPED
 from supcore.utils.imports.source_files import digest, own_sources
+from supcore.workflow.console import warn_once
 from supcore.workflow.fingerprints.kinds import result_of
-from supcore.workflow.kinds.unverified_weights import unverified_warning
-from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
+from supcore.workflow.fingerprints.planned_job import AWAITED, PlannedJob
+from supcore.workflow.snakemake_internals import Request, input_names, planned_job
+
+if TYPE_CHECKING:
+    from supcore.workflow.launch.preparation import Preparation
 
 _SCRIPTS = "workflow_scripts"
-_MOST_NAMED = 4  # the maximum number of differences that a warning lists per rule
+_stamps: dict[str, Stamped] = {}
+_planners: dict[int, Planner] = {}  # one per invocation, since each `use rule` parses a module again
+
+
+class Link(Enum):
+    """How an input of a job appears in Snakemake's graph.
+
+    Snakemake does not examine a job downstream of one that runs, so a run must not connect two jobs with ``ancient``.
+    """
+
+    PLAIN = auto()  # if Snakemake produces the file, it runs the job
+    SETTLED = auto()  # the file is current, and its job is no part of the graph
+    DROPPED = auto()  # the job does not need the file
+    ANCIENT = auto()  # the graph is only printed
+
+
+class Stamped:
+    """The input function of a rule with a fingerprint. Its ``preparation`` checks and announces the rule's jobs."""
+
+    def __init__(self, preparation: Preparation) -> None:
+        self.preparation = preparation
+        self._name = f"stamp {len(_stamps)}"
+        _stamps[self._name] = self
+
+    def __str__(self) -> str:
+        return self._name
 
 
 class Planner:
-    """Checks existing results for staleness once the job graph is built, and archives or restores them as jobs run.
+    """The results of one Snakemake invocation, and the jobs that must run.
 
-    Args:
-        call: the current Snakemake invocation.
-        prepare: a callback that runs once, before the first result is checked.
-        stored: maps each output folder of this run to the corresponding folder of a stored run, or to several such
-            folders in order of precedence.
-        covered: the paths of datasets and weights that the stored runs stand for.
+    Attributes:
+        is_evaluating: whether the planner, and not Snakemake, is calling the input functions.
     """
 
-    def __init__(
-        self,
-        call: Invocation,
-        prepare: Callable[[], None],
-        stored: Mapping[str, Path | Sequence[Path]] | None = None,
-        covered: Collection[str] = (),
-    ) -> None:
-        self._call = call
-        self._prepare = [prepare]
-        runs = {own: [folders] if isinstance(folders, Path) else folders for own, folders in (stored or {}).items()}
-        settings_count = not call.options.ignores_settings
-        self._run = Run(call, LOGGER.warning, settings_count=settings_count, stored=runs, covered=covered)
-        call.around_each_job(self._with_node(self._run.start), self._with_node(self._run.restore))
-        call.after_each_job(self._with_node(self._finish))
+    def __init__(self, workflow: Any) -> None:
+        self.request = Request(workflow)
+        self.run = Run(self.request, warn_once, settings_count=not self.request.ignores_settings)
+        self.is_evaluating = False
+        self._workflow = workflow
+        self._folder = Path.cwd()
+        self._stamps: dict[JobNode, Stamped] = {}
+        self._prepared: set[Preparation] = set()
+        self._unchecked: list[JobNode] = []
+        self._unstamped: set[str] = set()  # files that a rule without a fingerprint produces
+        self._open: set[JobNode] = set()  # results that follow such files, so that Snakemake may run them as well
+        self._visited: set[JobNode] = set()  # results in Snakemake's graph, whose jobs it may run for its own reasons
+        self._pending: dict[JobNode, set[JobNode]] = {}
 
-    # ---- while Snakemake plans ----
+    @staticmethod
+    def of(workflow: Any) -> Planner:
+        """Return the planner of an invocation."""
+        if id(workflow) not in _planners:
+            atexit.register(end_runs)
+            _planners[id(workflow)] = Planner(workflow)
+        return _planners[id(workflow)]
 
-    def stamp(self) -> Callable[[Any], list[str]]:
-        """Return the input function that lets fingerprints decide which jobs of a rule run. It adds no input file."""
+    @property
+    def uses_files(self) -> bool:
+        """Whether Snakemake only asks which results exist, for example for a report after the run."""
+        return self.request.uses_files or Request(self._workflow).graph is not self.request.graph
 
-        def stamp_of_job(wildcards: Any) -> list[str]:
-            if self._call.is_main:
-                if self._prepare:
-                    self._prepare.pop()()
-                self._call.steer(self._decide)
-            return []
+    # ---- the graph ----
 
-        return stamp_of_job
-
-    def _decide(self, jobs: Sequence[PlannedJob], others: Sequence[PlannedJob]) -> dict[PlannedJob, bool]:
-        """Decide which jobs must run; see :meth:`~supcore.workflow.snakemake_internals.Invocation.steer`."""
-        run = self._run
-        new_nodes = []
-        for job in jobs:
-            node = self._node(job)
-            if node is None or node.job.inputs != job.inputs:
-                result = result_of(job.rule_name, job.wildcards, *job.named_lists())
-                result.count_script(_script_hash(job))
-                new_nodes.append(run.add(job, result))
-        if self._call.options.deletes_outputs:
-            while new_nodes:
-                run.forget(new_nodes.pop(0))
+    def node_of(self, path: str) -> JobNode | None:
+        """Return the node that produces a file, adding it and all upstream nodes; None if it has no fingerprint."""
+        if path in self.run.nodes or path in self._unstamped:
+            return self.run.nodes.get(path)
+        producer = self.request.producer(path)
+        if producer is None:
+            return None
+        self._unstamped.add(path)  # until the node exists, which ends a cycle
+        stamps = [_stamps[name] for name in input_names(producer[0]) if name in _stamps]
+        if not stamps:
+            return None
+        self.is_evaluating = True
         try:
-            run.decide(new_nodes, others)
-        except SupError as error:
-            raise workflow_error(error) from None
-        self._tell_of_taken(new_nodes)
-        for node in new_nodes:
-            warning = None if node.changes else unverified_warning(node.result, is_last=self._call.makes_results)
-            if warning:
-                LOGGER.warning(f"Warning: {warning}")
+            job = planned_job(*producer)
+        finally:
+            self.is_evaluating = False
+        if path not in job.outputs:  # a log
+            return self.node_of(job.outputs[0])
+        makers = set(map(self.node_of, job.inputs))
+        self._unstamped.remove(path)
 
-        decisions = {}
-        for job in jobs:
-            node = run.nodes[job.outputs[0]]
-            # Snakemake detects missing outputs itself, so a job need not be forced for that reason alone.
-            is_only_absent = node.absent and not node.changes and not node.is_asked_for
-            if node not in run.unfinished or not is_only_absent:
-                decisions[job] = node in run.unfinished
-        return decisions
+        forced = set(map(os.path.abspath, self.request.forced))
+        is_named = job.rule_name in self.request.forced or not forced.isdisjoint(map(os.path.abspath, job.outputs))
+        job.is_asked_for = is_named or self.request.forces_all
+        result = result_of(job.rule_name, job.wildcards, job.params, job.named_inputs, job.named_outputs)
+        result.count_script(_script_hash(job))
+        node = self.run.add(job, result, stamps[0].preparation.stored_copies(result))
+        self._stamps[node] = stamps[0]
+        self._unchecked.append(node)
+        if self._open & makers or not self._unstamped.isdisjoint(job.inputs):
+            self._open.add(node)
+        return node
 
-    def _tell_of_taken(self, nodes: Sequence[JobNode]) -> None:
-        folders = [_stored_folder(node) for node in nodes if node.taken and node.stored]
-        for folder, count in Counter(folders).items():
-            verb = "Reused" if self._call.makes_results else "A real run would reuse"
-            LOGGER.info(f"{verb} {count} stored {'result' if count == 1 else 'results'} from {folder}")
-
-    # ---- once the jobs are known ----
-
-    def reasons(self, jobs: Sequence[PlannedJob]) -> dict[PlannedJob, tuple[str, list[str]]]:
-        """Map each planned job to a short reason why it runs, and to the settings and files that have changed."""
-        reasons: dict[PlannedJob, tuple[str, list[str]]] = {}
-        for job in jobs:
-            node = self._node(job)
-            if node is None:
-                reasons[job] = ("forced" if job.is_asked_for else "scheduled by Snakemake (no fingerprint)", [])
-            elif node.is_asked_for:
-                reasons[job] = ("forced", [])
-            elif node.changes:
-                reasons[job] = ("stale", [change.words for change in node.changes])
-            elif node.absent:
-                reasons[job] = ("a required output is missing" if node.recorded else "not computed yet", [])
-            else:
-                reasons[job] = ("upstream jobs may change its inputs", [])
-        return reasons
-
-    def _unused_stored(self, jobs: Sequence[PlannedJob]) -> list[str]:
-        """Return a warning for each stored run whose results these jobs cannot reuse, listing the differences."""
-        words: dict[Path, dict[str, list[str]]] = {}
-        for job in jobs:
-            node = self._node(job)
-            if node is None or node.is_asked_for or node.result.kind.is_quick:
-                continue
-            for folder, changes in self._run.checker.why_not_stored(node).items():
-                # A stored table with a different set of perturbations still provides the metrics of the shared ones.
-                if any(each.setting == "perturbations" for each in changes):
-                    changes = [each for each in changes if each.setting != "perturbations" and "sups" not in each.words]
-                if changes:
-                    words.setdefault(folder, {}).setdefault(job.rule_name, []).extend(each.words for each in changes)
-
-        warnings = []
-        for folder, by_rule in words.items():
-            lines = [
-                f"Warning: some stored results in {folder}, and all results derived from them, are not used, "
-                "because these settings or inputs differ:"
-            ]
-            for rule, texts in by_rule.items():
-                distinct = list(dict.fromkeys(texts))
-                more = f", and {len(distinct) - _MOST_NAMED} more" if len(distinct) > _MOST_NAMED else ""
-                lines.append(f"  {rule}: {', '.join(distinct[:_MOST_NAMED])}{more}")
-            warnings.append("\n".join(lines))
-        return warnings
-
-    def results_of(self, jobs: Sequence[PlannedJob]) -> list[Result]:
-        """Return the results of the jobs that have a fingerprint."""
-        return [node.result for node in filter(None, map(self._node, jobs))]
-
-    def protect(self, jobs: Sequence[PlannedJob]) -> None:
-        """Warn about finished SUPs and training runs that will be recomputed. With ``--touch``, mark them as current.
+    def plan(self, stamp: Stamped, wanted: Iterable[str]) -> None:
+        """Decide about all results that lead to the ``wanted`` files, or to a target, unless they are known already.
 
         Raises:
-            SupError: a metadata file cannot be written.
+            SupError: the run cannot succeed, or a result cannot be restored.
         """
-        replaced: Counter[tuple[str, Path, bool]] = Counter()
-        for node in filter(None, map(self._node, jobs)):
-            noun = node.result.kind.noun(node.result)
-            if self._call.only_touches:
-                if node.recorded and self._call.makes_results:
-                    self._run.checker.touch(node)
-            elif noun and not node.is_predictable and (node.recorded or node.was_used):
-                is_sure = node.is_asked_for or node.changes or node.absent
-                replaced[noun, ResultArchive(node.result).folder, not is_sure] += 1
+        targets = [] if self._prepared else self.request.target_files()
+        wanted = [*wanted, *targets]
+        if stamp.preparation not in self._prepared:
+            self._prepared.add(stamp.preparation)
+            stamp.preparation.before_planning(self.request, self.run)
+        for path in wanted:
+            self.node_of(path)
+        nodes, self._unchecked = self._unchecked, []
+        self.run.decide(nodes, wanted)
 
-        for (noun, folder, is_open), count in replaced.items():
-            subject = f"1 finished {noun}" if count == 1 else f"{count} finished {noun}s"
-            condition = " if upstream jobs change the inputs" if is_open else ""
-            copies = f"Previous versions {'are' if self._call.makes_results else 'would be'} archived in {folder}"
-            LOGGER.warning(f"{subject} will be recomputed{condition}. {copies}")
+        for node in nodes:
+            self._pending[node] = self._pending_behind(node.job.inputs)
+        self._visited.update(filter(None, map(self.node_of, targets)))
+        for preparation in dict.fromkeys(self._stamps[node].preparation for node in nodes):
+            own_nodes = [node for node in nodes if self._stamps[node].preparation is preparation]
+            preparation.after_planning(self.request, self.run, own_nodes)
 
-    # ---- while Snakemake runs ----
+    def existing(self, paths: Iterable[str]) -> list[str]:
+        """Return the paths of existing results, and replace each other path with the existing results upstream."""
+        existing: list[str] = []
+        seen = set(paths)
+        waiting = sorted(seen)
+        for path in waiting:
+            node = self.node_of(path)
+            if node is None:
+                existing += filter(os.path.exists, [path])
+                continue
+            present = list(filter(os.path.exists, node.job.outputs))
+            existing += present[:1]
+            if not present:
+                waiting += sorted(set(node.job.inputs) - seen)
+                seen.update(node.job.inputs)
+        return existing
 
-    def _node(self, job: PlannedJob) -> JobNode | None:
-        return self._run.nodes.get(job.outputs[0]) if job.outputs else None
+    # ---- one job of Snakemake's graph ----
 
-    def _with_node(self, react: Callable[[JobNode], None]) -> Callable[[PlannedJob], None]:
-        def react_to_job(job: PlannedJob) -> None:
-            node = self._node(job)
-            try:
-                if node is not None and self._call.makes_results and not self._call.only_touches:
-                    react(node)
-            except SupError as error:
-                raise workflow_error(error) from None
+    def visit(self, stamp: Stamped, first_output: str) -> JobNode:
+        """Return the node of a job that Snakemake is adding to its graph."""
+        if self.uses_files:
+            return cast(JobNode, self.node_of(first_output))
+        if not self._prepared:
+            self.plan(stamp, [])
+        if first_output not in self.run.nodes:  # a rule without a fingerprint may need it
+            self.plan(stamp, [first_output])
+        self._visited.add(self.run.nodes[first_output])
+        return self.run.nodes[first_output]
 
-        return react_to_job
+    def must_run(self, node: JobNode) -> bool:
+        """Return whether Snakemake must run a job even if its outputs exist."""
+        return node in self.run.unfinished and not self.request.only_touches
 
-    def _finish(self, node: JobNode) -> None:
-        if not self._call.only_submits:
-            self._run.finish(node)
+    def link(self, node: JobNode | None, path: str) -> Link:
+        """Return how Snakemake is to treat an input of a job. ``node`` is None for a rule without outputs."""
+        maker = self.run.nodes.get(path)
+        if maker is None or maker in self._open:
+            return Link.PLAIN
+        is_running = node is None or node in self.run.unfinished
+        if self.request.shows_jobs:
+            return Link.PLAIN if is_running or maker in self.run.unfinished else Link.ANCIENT
+        # A dry run plans as if a restorable file had been restored.
+        if path in maker.absent or not Path(path).exists():
+            may_compute = is_running or node in self._open or bool(node and node.absent)
+            is_made = may_compute or maker in self.run.unfinished
+            return Link.PLAIN if is_made and path in maker.absent else Link.DROPPED
+        is_in_graph = maker in self.run.unfinished or maker in self._visited
+        return Link.PLAIN if is_in_graph and self._may_wait(node) else Link.SETTLED
+
+    def awaited(self, node: JobNode | None, inputs: Iterable[str]) -> list[str]:
+        """Return the outputs of other running jobs that a job waits for without reading them.
+
+        These are the rule's input ``awaited``, and the jobs upstream of its current inputs, which Snakemake would not
+        reach otherwise.
+        """
+        if not self._may_wait(node):
+            return []
+        paths = sorted(each.result.name for each in self._pending_behind(inputs))
+        running = self.run.unfinished
+        if node in running and not self.request.skips_jobs:
+            declared = cast(PlannedJob, node.job).named_inputs.get(AWAITED, [])
+            paths += [path for path in declared if self.run.nodes.get(path) in running]
+        return paths
+
+    def _may_wait(self, node: JobNode | None) -> bool:
+        """Return whether it is harmless if Snakemake runs a job. An incomplete result would have to be recomputed."""
+        return node is None or node in self.run.unfinished or not node.absent
+
+    def _pending_behind(self, inputs: Iterable[str]) -> set[JobNode]:
+        """Return the running jobs that lead to these files only through jobs that do not run."""
+        pending: set[JobNode] = set()
+        for maker in set(filter(None, map(self.run.nodes.get, inputs))) - self.run.unfinished:
+            pending |= self._pending[maker]
+            pending |= self.run.unfinished.intersection(map(self.run.nodes.get, maker.job.inputs))
+        return pending
+
+    def hand_over(self, stamp: Stamped, node: JobNode, dropped: Mapping[str, list[int]], awaited: list[str]) -> None:
+        """Protect a result that Snakemake might delete, and tell its job what it needs to know."""
+        if self._stamps[node] is stamp and self.request.makes_results and not self.request.only_touches:
+            self.run.start(node, dropped)
+            note(f"{AWAITED} by {node.result.name}", dict.fromkeys(awaited))
+
+    def end(self) -> list[Failure]:
+        """Restore the results of failed jobs, and return their errors."""
+        with chdir(self._folder):
+            return self.run.end(has_pending_jobs=self.request.only_submits)
+
+
+def end_runs() -> list[Failure]:
+    """Clean up after all finished invocations, and print and return the errors of their jobs.
+
+    This function runs when the process exits, because ``onsuccess`` and ``onerror`` are ignored in a module.
+    """
+    failures = []
+    while _planners:
+        _, planner = _planners.popitem()
+        failures += planner.end()
+    for failure in failures:
+        print(f"Error: {failure.error} ({failure.log})", file=sys.stderr)
+    return failures
 
 
 def _script_hash(job: PlannedJob) -> str:
@@ -209,8 +264,3 @@ def _script_hash(job: PlannedJob) -> str:
     files = own_sources(f"{job.script}:") if job.script.suffix == ".py" else set()
     undeclared = (files | {job.script.resolve()}) - {Path(path).resolve() for path in job.inputs}
     return digest(undeclared) if undeclared else ""
-
-
-def _stored_folder(node: JobNode) -> Path:
-    """Return the stored run that a result was copied from. An assembled table is attributed to the first stored run."""
-    return next((copy for copy in node.stored if copy == node.taken), node.stored[0]).folder

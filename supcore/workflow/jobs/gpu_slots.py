@@ -1,9 +1,9 @@
 """Assign the GPUs of a machine to independent jobs.
 
 A GPU is divided into eight *slots*, each with an eighth of its memory. A small job uses a few slots of one GPU, and
-other jobs use whole GPUs. Snakemake limits the number of slots in use, but does not assign devices to jobs. Each job
-therefore locks one file per slot, in a per-user folder, until it exits. The kernel releases the locks even if the
-process is killed. Next to each lock, a file names the run that has last held the slot.
+other jobs use whole GPUs. Snakemake does not assign devices to jobs. Each job therefore waits for its turn, and locks
+one file per slot, in a per-user folder, until it exits. The kernel releases the locks even if the process is killed.
+Next to each lock, a file names the run that has last held the slot.
 """
 
 import hashlib
@@ -11,11 +11,14 @@ import logging
 import os
 import stat
 import subprocess
+import sys
 import tempfile
 import time
+from collections.abc import Mapping
 from contextlib import suppress
 from math import ceil
 from pathlib import Path
+from typing import NoReturn
 from urllib.parse import quote
 from uuid import uuid4
 
@@ -28,6 +31,7 @@ logger = logging.getLogger(__name__)
 VISIBLE = "CUDA_VISIBLE_DEVICES"
 AUTO_DEVICE = "SUPCORE_AUTO_DEVICE"  # the environment variable that decides what the device `auto` means
 _RUN = "SUPCORE_GPU_RUN"  # tells the jobs of a run how many GPUs they may use together, and the name of the run
+_SHAREABLE_MB = "SUPCORE_SHAREABLE_MB"  # tells them the memory of a GPU, if they may share one
 SLOTS = 8  # per GPU
 CONTEXT_MB = 1000  # the GPU memory of a process outside PyTorch's allocator
 POLL_SECONDS = 0.5
@@ -41,7 +45,7 @@ def claim_gpus(count: int, slots: int = SLOTS) -> list[str]:
     """Wait until ``count`` GPUs have ``slots`` free slots each, and restrict this process and its children to them.
 
     Call this function before CUDA is initialized. If ``CUDA_VISIBLE_DEVICES`` is set, only the listed GPUs are used. If
-    it lists exactly ``count``, they are taken without waiting, because a scheduler or the user chose them.
+    it lists exactly ``count``, they are taken without waiting, because a scheduler chose them, except in a local run.
 
     Returns:
         The identifiers of the claimed GPUs, as now listed in ``CUDA_VISIBLE_DEVICES``.
@@ -59,15 +63,28 @@ def claim_gpus(count: int, slots: int = SLOTS) -> list[str]:
     if len(cards) < count:
         source = "PyTorch sees" if visible is None else f"{VISIBLE}={visible} lists"
         raise SupError(f"GPUs needed: {count}, but {source} {len(cards)}; lower processes or make more GPUs visible")
-    if visible is None or len(cards) > count:
+    if visible is None or len(cards) > count or _RUN in os.environ:
         cards = _lock(cards, count, slots)
         os.environ[VISIBLE] = ",".join(cards)
+        os.environ.pop(_RUN, None)  # later calls and child processes use the same GPUs
     return cards
 
 
 def limit_gpus(count: int) -> None:
     """Let the jobs that this process starts occupy at most ``count`` GPUs at the same time."""
     os.environ[_RUN] = f"{count} {uuid4().hex}"
+    os.environ[_SHAREABLE_MB] = str(shareable_mb() or "")
+
+
+def slots_of_job(job_mb: int | None) -> int:
+    """Return the number of slots for a job that allocates ``job_mb``. None, and any job on a cluster, needs all."""
+    gpu_mb = os.environ.get(_SHAREABLE_MB)
+    return slots_for(job_mb, int(gpu_mb)) if job_mb and gpu_mb else SLOTS
+
+
+def restart_with_whole_gpu(environment: Mapping[str, str]) -> NoReturn:
+    """Replace this process with a new one that shares no GPU, given the environment from before its claim."""
+    os.execve(sys.executable, sys.orig_argv, {**environment, _SHAREABLE_MB: ""})
 
 
 def count_gpus() -> int:

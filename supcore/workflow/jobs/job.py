@@ -2,6 +2,7 @@
 
 import gc
 import logging
+import os
 import sys
 import time
 from collections.abc import Iterable, Iterator
@@ -15,16 +16,17 @@ from supcore.errors import NoGradientError
 from supcore.evaluation.display_names import print_miniatures, print_names
 from supcore.networks.spec.advice import entered_by
 from supcore.utils.cache.compute_once import lock_job
+from supcore.utils.cache.messages import Failure, hand_in, order_of
 from supcore.utils.cache.result import counted_params, unhashed_params
 from supcore.utils.files import checked_writes, read_json, remove_leftovers
 from supcore.utils.runtime.provenance import USED_BACKENDS, write_provenance
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 from supcore.workflow.fingerprints.job import Making
-from supcore.workflow.jobs.gpu_slots import SLOTS
+from supcore.workflow.jobs.detours import without_gradients
+from supcore.workflow.jobs.gpu_slots import SLOTS, restart_with_whole_gpu, slots_of_job
 from supcore.workflow.jobs.job_errors import FULL_GPU, explain_error, lasting_error, note_lasting_error
 from supcore.workflow.jobs.job_log import check_newest, name_job_in_terminal, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
-from supcore.workflow.jobs.missing_gradients import explain_and_note
 
 # How long a job with a GPU waits for another process that runs the same job.
 MINUTES_WITH_GPU = 10
@@ -105,6 +107,7 @@ def job(snakemake: Any) -> Iterator[Job]:
         sys.exit(f"error: {explain_error(error) or error}")
     if error_before:
         log.error("error: %s", error_before)
+        _tell_of_failure(snakemake, error_before, {})
         sys.exit(1)
 
     name_job_in_terminal(" ".join([snakemake.rule, *map(str, dict(snakemake.wildcards.items()).values())]))
@@ -113,7 +116,8 @@ def job(snakemake: Any) -> Iterator[Job]:
 
     # Training sends this check to its worker processes. A `partial` can be pickled, but a nested function cannot.
     check = partial(check_newest, log_file, opened)
-    running = Job(log, gpu_slots=min(resources.get("gpu_slots") or SLOTS, SLOTS))
+    running = Job(log, gpu_slots=slots_of_job(resources.get("gpu_mem_mb")))
+    environment = dict(os.environ)
     started = time.perf_counter()
     provenance = known_provenance(snakemake)
     # Inputs that only delay the job are omitted from its provenance.
@@ -124,7 +128,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     lock: AbstractContextManager[None] = nullcontext()
     if checkpoint:
         # A waiting job blocks its GPU, so the waiting time is limited.
-        minutes = MINUTES_WITH_GPU if resources.get("gpu") or resources.get("gpu_slots") else None
+        minutes = MINUTES_WITH_GPU if resources.get("gpu") else None
         lock = lock_job(checkpoint, minutes=minutes)
     try:
         with lock, entered_by("configuration"):
@@ -159,17 +163,27 @@ def job(snakemake: Any) -> Iterator[Job]:
         # Exit with the usual status for Ctrl-C, without printing a traceback.
         sys.exit(130)
     except Exception as error:
-        explanation = explain_error(error, snakemake.rule)
         if isinstance(error, NoGradientError) and snakemake.rule.endswith("train_sup"):
-            explanation = explain_and_note(snakemake, error)
+            error = without_gradients(snakemake.config, snakemake.wildcards.source, error)
+        explanation = explain_error(error, snakemake.rule)
         if explanation is None:
             log.exception("unexpected failure in rule %s", snakemake.rule)
         elif explanation.startswith(FULL_GPU) and running.gpu_slots < SLOTS:
-            log.error("error: the job needs more than its share of the GPU's memory; its retry uses the whole GPU")
+            log.warning("warning: the job needs more than its share of the GPU's memory, and restarts with all of it")
+            restart_with_whole_gpu(environment)
         else:
             log.error("error: %s", explanation)
             note_lasting_error(log_file, explanation)
+        _tell_of_failure(snakemake, explanation or "unexpected failure", getattr(error, "detour", {}))
         sys.exit(1)
+
+
+def _tell_of_failure(snakemake: Any, error: str, detour: dict[str, Any]) -> None:
+    """Hand in the error, which the run prints last."""
+    result = str(next(iter(snakemake.output), ""))
+    order = order_of(result)
+    if order is not None:
+        hand_in(result, order.run, Failure(error, str(snakemake.log[0]), detour))
 
 
 def _hide_script(snakemake: Any) -> None:

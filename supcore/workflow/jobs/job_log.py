@@ -7,13 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from supcore.errors import SupError
-
-# The environment variable with the path of a file that lists the warnings shown so far. `supcore run` sets it, and jobs
-# then print only new warnings to the terminal.
-FOLLOWED = "SUPCORE_FOLLOWED"
-# The environment variable with the path of the file of shown warnings under plain `snakemake`, where jobs also print
-# all other messages. See launch/console.py.
-_SHOWN_WARNINGS = "SUPCORE_SHOWN_WARNINGS"
+from supcore.workflow.console import is_new_warning
 
 # The loggers for supcore's messages and for Python warnings, such as PyTorch's about nondeterministic operations.
 _LOGGERS = ("supcore", "py.warnings")
@@ -33,11 +27,7 @@ def open_log(path: Path) -> logging.Logger:
     with_time = logging.Formatter("%(asctime)s %(message)s", "%H:%M:%S")
     file.setFormatter(with_time)
     terminal.setFormatter(with_time)
-    if FOLLOWED in os.environ:
-        place = str(path).replace("%", "%%")
-        terminal.setFormatter(logging.Formatter(f"%(message)s ({place})"))
-        terminal.addFilter(lambda record: record.levelno == logging.WARNING)
-    terminal.addFilter(_is_no_repeated_warning)
+    terminal.addFilter(lambda record: record.levelno != logging.WARNING or is_new_warning(record.getMessage()))
 
     logging.captureWarnings(True)
     for name in _LOGGERS:
@@ -91,17 +81,3 @@ class _LogFile(logging.FileHandler):
         for name in _LOGGERS:
             logging.getLogger(name).removeHandler(self)
         sys.stderr.write(f"warning: {self.baseFilename}: the log ends here ({sys.exception()})\n")
-
-
-def _is_no_repeated_warning(record: logging.LogRecord) -> bool:
-    """Return False for a warning that a job of this run has already shown. A shared file lists the shown warnings."""
-    path = os.environ.get(FOLLOWED) or os.environ.get(_SHOWN_WARNINGS)
-    if record.levelno != logging.WARNING or not path:
-        return True
-    warning = " ".join(record.getMessage().split()).removeprefix("warning: ").removeprefix("Warning: ")
-    with suppress(OSError), Path(path).open("a+", encoding="utf-8") as shown_warnings:
-        shown_warnings.seek(0)
-        if warning in shown_warnings.read().splitlines():
-            return False
-        shown_warnings.write(f"{warning}\n")
-    return True

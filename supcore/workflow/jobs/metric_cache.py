@@ -60,7 +60,8 @@ class KeptRecords:
             self._in_tables = cells_in(folder / Path(snakemake.output.records).name, fingerprint) | self._in_tables
 
         # A forced job may be retried, for example after a cluster timeout. It then reuses what it has recomputed.
-        self._forced_by = running._making.order.forced_by
+        order = running._making.order
+        self._forced_by = order.run if order.is_forced else ""
         self._measured_anew = (recall(f"cells in {self._folder}") or {}).get(self._forced_by, [])
 
     def complete(

@@ -26,9 +26,6 @@ from supcore.utils.cache.result import Result
 from supcore.utils.files import read_json, sha256, write_json, write_text
 from supcore.workflow.kinds.base import StereoKind
 
-# A marker file indicating that the user deleted a folder's cached metrics, so copies elsewhere must not be reused.
-FORGOTTEN = "forgotten"
-
 
 @dataclass(frozen=True)
 class Cell:
@@ -174,7 +171,7 @@ def cells_in(table: str | Path, fingerprint: Mapping[str, Any]) -> dict[str, Cel
 
 def read_cell(file: Path) -> Cell | None:
     """Read a cell from ``cells/<dataset>/<network>/<weights>/``, also trying other dataset names; None if invalid."""
-    if not file.exists() and not file.with_name(FORGOTTEN).exists() and len(file.parts) > 4:
+    if not file.exists() and len(file.parts) > 4:
         file = next(file.parents[3].glob(f"*/{escape('/'.join(file.parts[-3:]))}"), file)
     return _read(file)
 

@@ -35,16 +35,20 @@ class ListedPairs(StereoKind):
         if settings.get("realigned_at") is None:  # runs with an unguarded network keep their fingerprints
             settings.pop("realigned_at", None)
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
+        return fingerprint_of(settings), selection
+
+    def listed(self, result: Result, hash_cache: HashCache) -> str | None:
         try:
             rows = _listed_rows(result, hash_cache)
         except UnreadableError:
             raise
-        except SupError:
-            # The job that writes the manifest reports this error later.
-            settings["pairs"] = UNLISTED
-        else:
-            settings["pairs"] = None if rows is None else pairs_hash(_samples_in(rows), result.name, hash_cache)
-        return fingerprint_of(settings), selection
+        except SupError:  # the job that writes the manifest reports this error later
+            return UNLISTED
+        return None if rows is None else pairs_hash(_samples_in(rows), result.name, hash_cache)
+
+    def read_with_it(self, result: Result) -> list[str]:
+        """Return the folder of a dataset that the run can download again."""
+        return [result.params["entry"]["root"]] if result.places["is_fetched"] else []
 
     def source_paths(self, params: Mapping[str, Any]) -> list[str]:
         entry = params["entry"]
@@ -67,6 +71,20 @@ class ListedPairs(StereoKind):
     def settle(self, result: Result, hash_cache: HashCache) -> None:
         if Path(result.name).is_file():
             _follow(result.name, _listed_rows(result, hash_cache), hash_cache)
+
+
+class DownloadedPairs(StereoKind):
+    """The result type of a job that unpacks a dataset into a folder that is not one of its outputs."""
+
+    def read_with_it(self, result: Result) -> list[str]:
+        return [result.places["places"]["folder"]]
+
+
+class ClassMaps(StereoKind):
+    """The result type of the downloaded class maps, which the user may edit or replace."""
+
+    def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
+        return {name: [None] for name in places}
 
 
 class WrittenPairs(StereoKind):

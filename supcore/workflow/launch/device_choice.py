@@ -14,8 +14,7 @@ from pathlib import Path
 from supcore.networks.spec.architecture import Architecture
 from supcore.plan.plan import Plan
 from supcore.utils.files import read_json
-from supcore.workflow.checks.gpu import usable_gpus
-from supcore.workflow.cluster.partitions import lists_gpus
+from supcore.workflow.checks.gpu import cluster_has_gpus, usable_gpus
 from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, has_gpu
 from supcore.workflow.snakemake_internals import Invocation
 
@@ -36,9 +35,9 @@ def choose_device(call: Invocation, plan: Plan) -> tuple[str, str]:
     if is_all_onnx or call.deploys_software:
         return "cpu", ""
     # A login node usually has no GPU, so SLURM is asked instead.
-    if call.options._executor == "slurm" and lists_gpus():
+    if call.limits_jobs and cluster_has_gpus():
         return "cuda", "device: auto selects cuda, because the cluster has GPUs"
-    if not call._jobs_share_environment or not has_gpu():
+    if call.limits_jobs or not has_gpu():
         return "cpu", ""
 
     count, problem = usable_gpus(1) or (0, None)

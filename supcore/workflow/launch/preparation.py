@@ -1,57 +1,56 @@
-"""The work that a Snakemake invocation does outside of jobs: checks, downloads, messages and cache cleanup.
+"""The checks and messages of a Snakemake invocation before its first job.
 
-Parsing the workflow must not write or delete files. The Snakefile therefore only registers three methods of
-:class:`Preparation`, which are called later: ``before_planning``, ``after_planning`` and ``before_jobs``.
+Parsing the workflow must not write or delete files, so the planner calls these methods when Snakemake asks for inputs.
 """
 
 import os
-import shutil
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import cast
+
+from filelock import FileLock, Timeout
+from snakemake.logging import logger
 
 from supcore.attack.options import REMOVED_OPTIMIZERS, removed_optimizer_text
-from supcore.errors import SupError
+from supcore.errors import SupError, file_errors
 from supcore.networks.spec.resolution import configured_spec, examined
+from supcore.utils.cache.graph import JobNode
+from supcore.utils.cache.hashing import SCRATCH, digest_of
+from supcore.utils.cache.restore import Copy, in_stored_runs
+from supcore.utils.cache.result import Result
+from supcore.utils.cache.scheduler import Run
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
-from supcore.workflow.checks.gpu import gpu_problem
+from supcore.workflow.checks.gpu import cluster_has_gpus, gpu_problem
 from supcore.workflow.checks.selection_leakage import selection_conflicts, training_conflicts
-from supcore.workflow.fingerprints.planner import Planner
-from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, SLOTS, count_gpus, has_gpu, limit_gpus, shareable_mb, slots_for
-from supcore.workflow.kinds.evaluations import FORGOTTEN
-from supcore.workflow.launch.console import JobConsole
-from supcore.workflow.launch.job_order import CleanFirst
-from supcore.workflow.launch.required_inputs import Fetching, kind_of
+from supcore.workflow.config.experiments import Experiment
+from supcore.workflow.console import sharing_warnings, warn_once
+from supcore.workflow.fingerprints.planned_job import PlannedJob
+from supcore.workflow.jobs.gpu_slots import AUTO_DEVICE, count_gpus, has_gpu, limit_gpus
+from supcore.workflow.kinds.unverified_weights import unverified_warning
+from supcore.workflow.launch import changes
+from supcore.workflow.launch.required_inputs import absent_files, missing_frames, unreadable_files
 from supcore.workflow.launch.timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
+from supcore.workflow.snakemake_internals import Invocation, Request
 from supcore.workflow.upgrade import keep_earlier_tables, unusable_checkpoints
 
 
 class Preparation:
-    """The checks, downloads and messages of one Snakemake invocation before its first job.
+    """The checks and messages for the rules of one Snakefile.
 
     Args:
         call: the current Snakemake invocation.
-        planner: checks the results for staleness.
         studies: the planned studies, which also provide the plan.
         kept_errors: maps the wildcards of an evaluation to the folder with its cached metrics.
-        class_maps: the folder into which a job unpacks the class maps.
         device_note: the explanation of what ``device: auto`` has selected, which may be empty; None for other devices.
     """
 
     def __init__(
-        self,
-        call: Invocation,
-        planner: Planner,
-        studies: PlannedStudies,
-        kept_errors: Callable[..., str],
-        class_maps: str,
-        device_note: str | None,
+        self, call: Invocation, studies: PlannedStudies, kept_errors: Callable[..., str], device_note: str | None
     ) -> None:
-        self._call = call
-        self._planner = planner
+        self.call = call
         self._studies = studies
         self._plan = studies.plan
         self._kept_errors = kept_errors
@@ -59,160 +58,83 @@ class Preparation:
         self._shared = call.place("<shared>")
         self._uses_gpus = self._plan.config["device"] == "cuda"
         self._device_note = device_note
-        self._fetching = Fetching(call, self._plan, class_maps)
-        self._console = JobConsole(call)
-        self._clean_first = CleanFirst(call, self._plan)  # provides input functions for the rules
+        experiment = self._plan.config.get("experiment")
+        self._stored = dict.fromkeys([self._shared, self._results], self._plan._stored_runs) if experiment else {}
+        self._covered = Experiment.named(experiment)._paths() if experiment else set()
 
-    def before_planning(self) -> None:
-        """Report configuration problems and apply resource settings, before any result is checked for staleness."""
-        self._fetching.warn_of_missing_files()
-        try:
-            self._check_weights_files()
-        except SupError as error:
-            raise workflow_error(error) from None
-        for warning in dict.fromkeys(each.as_warning() for each in selection_conflicts(self._plan).values()):
-            LOGGER.warning(f"Warning: {warning}")
-        for unfinished in unusable_checkpoints(self._shared):
-            LOGGER.warning(
-                f"{unfinished}: was written by an earlier release, so its job restarts from scratch; you can delete it"
-            )
-        if self._uses_gpus:
-            self._call.limit_locally("gpu", 1)
-            self._share_gpus()
-        self._call.apply_site_partitions()
-        if self._call.options.deletes_outputs:
-            self._delete_cells()
+    def stored_copies(self, result: Result) -> list[Copy]:
+        """Return the copies of a result in the stored runs of the experiment. The user's stored run comes first."""
+        return in_stored_runs(result, self._stored, self._covered)
 
-    def after_planning(self) -> None:
-        """Check the planned jobs, and report what has changed and which finished results will be recomputed."""
-        if self._device_note is not None and self._call.makes_results:
+    def before_planning(self, request: Request, run: Run) -> None:
+        """Report problems of the configuration, before any result is checked for staleness."""
+        if request.only_touches and request.skips_jobs:
+            raise SupError("--touch: cannot be limited to some jobs; name the results to accept as targets instead")
+        if request.makes_results:
+            run.held.enter_context(sharing_warnings())
+        if request.makes_results and request.locks:
+            self._lock(run)
+        if request.makes_results and self._device_note is not None:
             # A cluster job parses the Snakefile again, on a node whose hardware may differ.
             os.environ[AUTO_DEVICE] = self._plan.config["device"]
-        jobs = self._call.jobs()
-        self._tell_of_changes(jobs)
-        for warning in self._planner._unused_stored(jobs):
-            LOGGER.warning(warning)
+        if request.makes_results and request.is_local and self._uses_gpus:
+            self._limit_gpus(request.gpus or 1)
+
+        absent = absent_files(self._plan)
+        if absent:
+            warn_once(f"Warning: {absent}")
+        self._check_weights_files()
+        for conflict in selection_conflicts(self._plan).values():
+            warn_once(f"Warning: {conflict.as_warning()}")
+        for file in unusable_checkpoints(self._shared):
+            warn_once(f"{file}: was written by an earlier release, so its job restarts from scratch; you can delete it")
+
+    def after_planning(self, request: Request, run: Run, nodes: Sequence[JobNode]) -> None:
+        """Report what has changed, and stop if the jobs of these nodes cannot succeed."""
+        is_real = request.makes_results
+        running = [node for node in nodes if node in run.unfinished]
+        jobs = [cast(PlannedJob, node.job) for node in running]
+        for line in [*changes.reused(nodes, is_real=is_real), *changes.changed(running)]:
+            logger.info(line)
+        for node in nodes:
+            warning = None if node.changes else unverified_warning(node.result, is_last=is_real)
+            if warning:
+                warn_once(f"Warning: {warning}")
+        for warning in changes.unused_stored(running, run.checker):
+            warn_once(warning)
+        if request.shows_jobs or not jobs:
+            return
+
         self._check_optimizations(jobs)
-        self._tell_of_device(jobs)
-        self._check_gpu(jobs)
+        self._check_training_pairs(jobs)
+        if request.only_touches:
+            for node in running if is_real else ():
+                run.checker.touch(node)
+            return
+        self._check_inputs(request, jobs)
+        for warning in changes.recomputed(running, is_real=is_real):
+            warn_once(warning)
+        copied = keep_earlier_tables(Path(self._results), [node.result for node in running], dry_run=not is_real)
+        if copied:
+            warn_once(copied)
+        self._tell_of_work(request, jobs)
+
+    def _lock(self, run: Run) -> None:
+        """Keep a second run from restoring or replacing results. Snakemake checks its own lock only after planning."""
+        file = SCRATCH / f"{digest_of(self._results)[:16]}.lock"
+        with file_errors(f"{file}: cannot be written", "run in a writable folder"):
+            file.parent.mkdir(parents=True, exist_ok=True)
         try:
-            self._check_training_pairs(jobs)
-            self._keep_earlier_tables(jobs)
-            self._planner.protect(jobs)
-        except SupError as error:
-            raise workflow_error(error) from None
-        if self._call.only_touches:
-            return
+            run.held.enter_context(FileLock(file.absolute(), blocking=False, is_singleton=True, fallback_to_soft=False))
+        except Timeout:
+            raise SupError(
+                f"Directory cannot be locked, because another run writes to {self._results}; wait for it to end, "
+                "or use another pathvars.results"
+            ) from None
+        except OSError:  # the file system has no locks
+            pass
 
-        kinds = set(map(kind_of, jobs))
-        if self._plan.config.get("experiment") and "table" in kinds and kinds.isdisjoint(["errors", "errors by SUP"]):
-            LOGGER.warning(
-                "This run evaluates no network: its tables and figures are generated from stored metrics. "
-                "To recompute the metrics, add --forcerun evaluate_clean"
-            )
-        if self._call.makes_results:
-            self._console.begin()
-        else:
-            self._fetching.warn_of_needed_files(jobs)
-            self._tell_of_duration(jobs)
-
-    def before_jobs(self) -> None:
-        """Download the files that the jobs need, and stop before the first job if the run cannot finish."""
-        jobs = self._call.jobs()
-        unreadable = self._fetching.unreadable_files(jobs)
-        if unreadable:
-            raise workflow_error(unreadable)
-        self._limit_gpus()
-        if not self._call.only_touches:
-            self._refuse_missing_frames(jobs, of_fetched=False)
-            self._fetching.fetch_released_files(jobs)
-            self._refuse_missing_frames(jobs, of_fetched=True)
-            self._tell_of_duration(jobs)
-
-    def _share_gpus(self) -> None:
-        """Let small jobs of a local run share a GPU, if its memory is known. On a cluster, jobs request whole GPUs."""
-        if not self._call.makes_results or self._call.local_limit("gpu") is None:
-            return
-        gpu_mb = shareable_mb()
-        if gpu_mb:
-            self._call.share_gpus(SLOTS, lambda job_mb: slots_for(job_mb, gpu_mb))
-
-    def _refuse_missing_frames(self, jobs: Sequence[PlannedJob], *, of_fetched: bool) -> None:
-        """Stop if a dataset lacks pairs. With ``--keep-going``, only warn."""
-        for problem in self._fetching.missing_frames(jobs, of_fetched=of_fetched):
-            if not self._call.keeps_going:
-                raise workflow_error(problem)
-            LOGGER.warning(f"Warning: jobs will fail: {problem}")
-
-    def _check_optimizations(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if a SUP would be optimized by a removed optimizer, or selected on reported pairs."""
-        optimized = {job.wildcards["source"] for job in jobs if kind_of(job) == "optimized SUP"}
-        for source in sorted(optimized.intersection(self._plan.sources_made_by("gradients"))):
-            step_rule = self._plan.source(source).attack["step_rule"]
-            if step_rule in REMOVED_OPTIMIZERS:
-                own = f".sources.{source}" if "step_rule" in self._plan.own_keys[source] else ""
-                raise workflow_error(f"config key sups{own}.step_rule: {removed_optimizer_text(step_rule)}")
-        for source, problem in selection_conflicts(self._plan).items():
-            if source in optimized:
-                raise workflow_error(problem.as_error())
-
-    def _check_training_pairs(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if SUPs would be tested on the pairs that they are optimized on."""
-        tested = defaultdict(set)
-        for job in jobs:
-            if kind_of(job) == "errors by SUP":
-                for source, *_ in job.named_lists()[0].get("perturbations", ()):
-                    tested[source].add(job.wildcards["dataset"])
-        self._report(*training_conflicts(self._plan, tested))
-
-    def _check_gpu(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if local jobs need a GPU that is not usable. In a dry run or with ``--keep-going``, only warn."""
-        if not self._uses_gpus or self._call.only_touches or not self._call._jobs_share_environment:
-            return
-        problem = gpu_problem(jobs, self._call.local_limit("gpu"))
-        if problem is None:
-            return
-        if not self._call.makes_results:
-            LOGGER.warning(f"Warning: a real run on this machine would stop: {problem}")
-        elif self._call.keeps_going:
-            LOGGER.warning(f"Warning: jobs will fail: {problem}")
-        else:
-            raise workflow_error(problem)
-
-    # ---- files that are not rule outputs ----
-
-    def _delete_cells(self) -> None:
-        """Delete the cached metrics for ``--delete-all-output``, because Snakemake does not track these files."""
-        for dataset in self._plan.transfer_datasets:
-            for row in self._plan.evaluations(dataset):
-                folder = Path(self._kept_errors(**row))
-                shutil.rmtree(folder, ignore_errors=True)
-                folder.mkdir(parents=True, exist_ok=True)
-                (folder / FORGOTTEN).touch()
-
-    def _keep_earlier_tables(self, jobs: Sequence[PlannedJob]) -> None:
-        """Back up the tables and figures of another release before the jobs replace them."""
-        if self._call.only_touches:
-            return
-        planned = self._planner.results_of(jobs)
-        message = keep_earlier_tables(Path(self._results), planned, dry_run=not self._call.makes_results)
-        if message:
-            LOGGER.warning(message)
-
-    # ---- messages ----
-
-    def _tell_of_changes(self, jobs: Sequence[PlannedJob]) -> None:
-        """Log the changed settings and files for each rule. ``supcore run -n`` prints a table of reasons instead."""
-        reasons = self._planner.reasons(jobs)
-        changes_of_rules: dict[str, list[str]] = {}
-        for job, (_, changes) in reasons.items():
-            if changes:
-                changes_of_rules.setdefault(job.rule_name, []).extend(changes)
-        lines = []
-        for name, changes in changes_of_rules.items():
-            lines.append(f"Changed for {name}: {', '.join(dict.fromkeys(changes))}")
-        if lines or not self._call.makes_results:
-            LOGGER.info("\n".join(lines) or "No finished result is stale.", extra={"reasons_of_jobs": reasons})
+    # ---- checks ----
 
     def _check_weights_files(self) -> None:
         """Stop if a user's weights file is for another network, or needs options that the configuration lacks.
@@ -225,45 +147,79 @@ class Preparation:
             if path is not None and Path(path).is_file():
                 self._report(*examined(spec).doubts)
 
+    def _check_optimizations(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if a SUP would be optimized by a removed optimizer, or selected on reported pairs."""
+        optimized = {job.wildcards["source"] for job in jobs if job.kind == "optimized SUP"}
+        for source in sorted(optimized.intersection(self._plan.sources_made_by("gradients"))):
+            step_rule = self._plan.source(source).attack["step_rule"]
+            if step_rule in REMOVED_OPTIMIZERS:
+                own = f".sources.{source}" if "step_rule" in self._plan.own_keys[source] else ""
+                raise SupError(f"config key sups{own}.step_rule: {removed_optimizer_text(step_rule)}")
+        for source, problem in selection_conflicts(self._plan).items():
+            if source in optimized:
+                raise SupError(problem.as_error())
+
+    def _check_training_pairs(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if SUPs would be tested on the pairs that they are optimized on."""
+        tested = defaultdict(set)
+        for job in jobs:
+            if job.kind == "errors by SUP":
+                for source, *_ in job.params.get("perturbations", ()):
+                    tested[source].add(job.wildcards["dataset"])
+        self._report(*training_conflicts(self._plan, tested))
+
     def _report(self, *failed_checks: FailedCheck) -> None:
-        with noting_doubts(self._plan.config.get("despite_doubts", False), LOGGER.warning):
+        with noting_doubts(self._plan.config.get("despite_doubts", False), warn_once):
             report_failed_checks(*failed_checks)
 
-    def _tell_of_duration(self, jobs: Sequence[PlannedJob]) -> None:
-        """Log the estimated run time of local jobs, if an estimate is available."""
-        cores = self._call.local_limit("_cores")
-        if cores is None:
-            return
-        planned = [(job.rule_name, job.wildcards) for job in jobs]
-        sentence = Duration(self._studies, self._kept_errors, timed).sentence(planned, cores)
-        if sentence:
-            LOGGER.info(sentence)
+    def _check_inputs(self, request: Request, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if the jobs lack files, pairs or a GPU. A dry run only warns, and so does ``--keep-going`` for some."""
+        unreadable = unreadable_files(self._plan, jobs)
+        if unreadable and request.makes_results and not request.skips_jobs:
+            raise SupError(unreadable)
+        problems = [None if unreadable == absent_files(self._plan) else unreadable, *missing_frames(self._plan, jobs)]
+        if self._uses_gpus and request.is_local and not self.call.deploys_software:
+            problems.append(gpu_problem(jobs, request.gpus or 1))
+        for problem in filter(None, problems):
+            if not request.makes_results:
+                warn_once(f"Warning: a real run would stop: {problem}")
+            elif request.keeps_going or request.skips_jobs:
+                warn_once(f"Warning: jobs will fail: {problem}")
+            else:
+                raise SupError(problem)
 
-    def _tell_of_device(self, jobs: Sequence[PlannedJob]) -> None:
-        """Explain what ``device: auto`` has selected, or warn if jobs will leave a local or cluster GPU unused."""
-        params = (job.named_lists()[0] for job in jobs)
-        if self._call.only_touches or not any("device" in each.get("settings", ()) for each in params):
+    # ---- messages ----
+
+    def _tell_of_work(self, request: Request, jobs: Sequence[PlannedJob]) -> None:
+        """Say whether the jobs compute anything, on which device, and for how long."""
+        kinds = {job.kind for job in jobs}
+        if self._stored and "table" in kinds and kinds.isdisjoint(["errors", "errors by SUP"]):
+            warn_once(
+                "This run evaluates no network: its tables and figures are generated from stored metrics. "
+                "To recompute the metrics, add --forcerun evaluate_clean"
+            )
+        if not any("device" in job.params.get("settings", ()) for job in jobs):
             return
         if self._device_note:
-            LOGGER.warning(self._device_note)
-            return
-        if self._uses_gpus or not self._call.has_gpu(has_gpu):
-            return
-        # A second --config would replace the first.
-        option = "device=cuda to --config" if self._call.config_option else "--config device=cuda"
-        LOGGER.warning(
-            f"This run computes on the CPU, although a GPU is available. To use the GPU, add {option}, or set that key "
-            "in the configuration. SUPs and training runs that were finished on the CPU will then be recomputed"
-        )
+            warn_once(self._device_note)
+        elif not self._uses_gpus and (has_gpu() if request.is_local else cluster_has_gpus()):
+            # A second --config would replace the first.
+            option = "device=cuda to --config" if self.call.config_option else "--config device=cuda"
+            warn_once(
+                f"This run computes on the CPU, although a GPU is available. To use the GPU, add {option}, or set that "
+                "key in the configuration. SUPs and training runs that were finished on the CPU will then be recomputed"
+            )
+        if request.is_local and request.cores:
+            planned = [(job.rule_name, job.wildcards) for job in jobs]
+            sentence = Duration(self._studies, self._kept_errors, timed).sentence(planned, request.cores)
+            if sentence:
+                logger.info(sentence)
 
-    def _limit_gpus(self) -> None:
-        """Apply the limit on the resource ``gpu`` also to jobs that share GPUs, and warn if it leaves some idle."""
-        limit = self._call.local_limit("gpu")
-        if not self._uses_gpus or limit is None:
-            return
+    def _limit_gpus(self, limit: int) -> None:
+        """Pass the limit on the resource ``gpu`` to the jobs, and warn if it leaves GPUs idle."""
         limit_gpus(limit)
         gpus = count_gpus()
         if gpus > limit:
-            LOGGER.warning(
+            warn_once(
                 f"Jobs use {limit} of {gpus} GPUs at the same time; add --resources gpu={gpus} to use all of them"
             )

@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from supcore.errors import SupError
+from supcore.workflow.jobs.detours import left_out
 from supcore.workflow.launch.own_files import prepare
-from supcore.workflow.launch.skip_unavailable import left_out
 
 TABLE = Path("results/released/tables/transfer.csv")
 HEAT_MAP = Path("results/released/figures/transfer_heatmap_ground_truth.png")

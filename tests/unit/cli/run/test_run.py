@@ -1,7 +1,6 @@
 """``supcore init``, ``plan`` and ``run``, as far as that goes without a run; tests/workflow has one."""
 
 import importlib.util
-import logging
 import os
 import re
 import subprocess
@@ -9,13 +8,10 @@ import sys
 from pathlib import Path
 
 import pytest
-from snakemake_interface_logger_plugins.common import LogEvent
 
 from supcore.cli.files import TEMPLATES
-from supcore.cli.run import _create_missing_logs, _sorted_arguments, default_config
-from supcore.cli.run.unique_warnings import each_warning_once
+from supcore.cli.run import _sorted_arguments, default_config
 from supcore.utils.files.package_files import shipped_file
-from supcore.workflow.snakemake_internals import LOGGER
 from tests.configurations import REPOSITORY
 from tests.unit.cli.command import refused, run, supcore
 
@@ -103,33 +99,6 @@ def test_the_configuration_of_another_project_is_not_taken_for_the_demo(text, ca
     assert default_config() == "config/config.yaml"
 
 
-def test_an_error_of_a_job_without_a_log_can_be_printed(tmp_path):
-    """Snakemake's logger ``rich`` prints the log of the job, and fails if there is none."""
-    logs = [tmp_path / "logs/none.log", tmp_path / "written.log"]
-    logs[1].write_text("what the job wrote")
-    record = logging.makeLogRecord({"event": LogEvent.JOB_ERROR, "log": list(map(str, logs))})
-    assert _create_missing_logs(record)
-    assert [log.read_text() for log in logs] == ["The job ended before it wrote anything.\n", "what the job wrote"]
-
-
-def test_a_warning_is_printed_once_although_the_workflow_may_start_twice(capsys):
-    with each_warning_once():
-        for _ in range(2):
-            logging.getLogger("supcore.data.download").warning("of the library")
-        records = [logging.makeLogRecord({"msg": "of Snakemake", "levelno": logging.WARNING}) for _ in range(2)]
-        assert [bool(LOGGER.filter(record)) for record in records] == [True, False]
-    assert capsys.readouterr().err == "of the library\n"
-
-
-def test_neither_the_summary_nor_the_planner_repeats_the_warning_of_a_job():
-    with each_warning_once() as shown:
-        Path(os.environ["SUPCORE_FOLLOWED"]).write_text("the attack on AANet failed\n")  # as a local job records it
-        record = logging.makeLogRecord({"msg": "Warning: the attack on AANet failed", "levelno": logging.WARNING})
-        assert not LOGGER.filter(record)
-        summary = ["warning: the attack on AANet failed", "warning: the attack on PSMNet failed", "Open index.html"]
-        assert shown.without_repetitions(summary) == summary[1:]
-
-
 def test_without_the_packages_of_the_workflow_one_line_says_what_to_install(monkeypatch):
     find = importlib.util.find_spec
     monkeypatch.setattr("supcore.utils.imports.find_spec", lambda name: None if name == "snakemake" else find(name))
@@ -168,7 +137,7 @@ def test_a_dry_run_without_the_slurm_plugin_warns_and_plans(without_slurm):
     done = without_slurm("run", "-n", "results/sups/psmnet/demo/tile64_eps0.02/seed0/sup.safetensors", *options)
     assert done.returncode == 0, done.stdout
     assert f"a real run would stop: {MISSING_PLUGIN}" in done.stdout
-    assert "1 of them on a GPU" in done.stdout
+    assert re.search("^train_sup +1$", done.stdout, re.MULTILINE)
     assert "finds no GPU" not in done.stdout
 
 

@@ -21,7 +21,6 @@ from supcore.data.download.registry import DriveSource, HubSource, PypiSource
 from supcore.errors import SupError
 from supcore.networks.loading.state_dicts import read_state_dict
 from supcore.utils.files.package_files import shipped_file
-from supcore.workflow.launch.downloads import MissingFilesError, Need, fetch_all
 from tests.refusal import check_refusal
 from tests.unit.data.download.conftest import CHECKPOINT, digest, entry, obtained, remote, served, visible, zipped
 
@@ -288,16 +287,9 @@ def test_the_original_authors_are_tried_first_and_repeatedly_and_the_dead_drive_
     assert drive not in str(caught.value)
     assert str(caught.value).count(server.address) == 1
 
-    # The check before the first job of a run does the same.
-    server.answers.clear()
-    with pytest.raises(MissingFilesError, match=re.escape(f"{advice}{downloads / authors}\n")):
-        fetch_all([Need(wanted, ["transfer.csv"])], downloads)
-    assert server.requests[-1][0] == f"/{drive}"
-
     server.requests.clear()
     for name in (authors_name, authors):
         (downloads / name).write_bytes(CHECKPOINT)
-        fetch_all([Need(wanted, ["transfer.csv"])], downloads)
         assert obtain(wanted).read_bytes() == CHECKPOINT
         (downloads / name).unlink()
     assert server.requests == []
@@ -354,8 +346,6 @@ def test_without_a_published_hash_the_first_readable_copy_counts_and_may_not_cha
     file.write_bytes(b"other")
     with pytest.raises(SupError, match=f"its sha256 is .* delete it to download it again, or delete {pins} to trust"):
         obtain(checkpoint)
-    with pytest.raises(MissingFilesError, match=f"or delete {pins} to trust"):  # before the first job of a run
-        fetch_all([Need(checkpoint, ["transfer.csv"])], downloads)
     pins.unlink()
     assert obtain(checkpoint).read_bytes() == b"other"
 

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 from supcore.utils.cache.hashing import digest_of
 from supcore.utils.cache.job import Work
 from supcore.utils.cache.kind import Kind
+from supcore.utils.cache.restore import in_stored_runs
 from supcore.utils.cache.result import Result
 from supcore.utils.cache.scheduler import Run
 from supcore.utils.files import sha256, write_json, write_text
@@ -44,14 +45,10 @@ class Job:
     def __post_init__(self):
         self.inputs = [path for paths in self.named_inputs.values() for path in paths]
         self.outputs = [f"results/{self.name}.txt", f"results/{self.name}.json"]
-        self.targets = [TABLE] if self.kind == "table" else []
 
     def result(self):
         outputs = {"text": self.outputs[:1], "provenance": self.outputs[1:]}
         return Result(KINDS[self.kind], self.kind, {"name": self.name}, self.params, self.named_inputs, outputs)
-
-    def mark_finished(self):
-        pass
 
     def text(self, read):
         files = [self.params["places"]["file"]] if self.kind == "converted" else self.inputs
@@ -86,35 +83,36 @@ def run(state, *, forced=(), fails="", power_fails="", dry=False, has_weights=Tr
     if not has_weights:
         Path("weights.txt").unlink()
     Path("pairs.txt").write_text(state["pairs"])
-    mode = SimpleNamespace(will_only_look=dry, makes_results=not dry, only_touches=False)
-    store = Run(mode, print, settings_count=True, stored={"results": [Path("stored"), Path("shipped")]})
+    mode = SimpleNamespace(makes_results=not dry, only_touches=False)
+    store = Run(mode, print, settings_count=True)
+    stored = {"results": [Path("stored"), Path("shipped")]}
     jobs = jobs_of(state)
     for job in jobs:
         job.is_asked_for = job.name in forced
-    steps = [store.add(job, job.result()) for job in jobs]
-    store.decide(steps, [])
+    steps = [store.add(job, job.result(), in_stored_runs(job.result(), stored)) for job in jobs]
+    store.decide(steps, [TABLE])
     planned = [step for step in steps if step in store.unfinished]
     if dry:
         return [step.job.name for step in planned]
 
+    for step in planned:
+        store.start(step, {})
     computed = []
     for step in planned:
         job = step.job
-        store.start(step)
         for path in job.outputs:
             Path(path).unlink(missing_ok=True)
         if job.name == fails:
-            store.restore(step)
             break
         work = Work(job.result(), "", KINDS.__getitem__)
         if not work.take_kept():
             if job.name == power_fails:
                 write_text(job.result().unfinished_mark, "")
-                break
+                return computed
             with work.unfinished():
                 text = job.text(lambda path: Path(path).read_text())
                 write_text(job.outputs[0], text if job.kind == "converted" else text + rounding)
                 write_json(job.outputs[1], {"fingerprint": work.fingerprint(), "made": sha256(job.outputs[0])})
             computed.append(job.name)
-        store.finish(step)
+    store.end()
     return computed

@@ -8,6 +8,8 @@ import multiprocessing
 import os
 import re
 import shutil
+import subprocess
+import sys
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
@@ -23,14 +25,14 @@ from supcore.errors import SupError
 from supcore.evaluation import display_names
 from supcore.utils.cache.compute_once import lock_job
 from supcore.utils.runtime import provenance
+from supcore.workflow.console import is_new_warning, sharing_warnings
 from supcore.workflow.jobs.job import Job, job
 from supcore.workflow.jobs.job_errors import explain_error, note_lasting_error
-from supcore.workflow.jobs.job_log import _is_no_repeated_warning
 from supcore.workflow.jobs.tables import note_backends, warn_of_precisions
 
 
 # ---- a job runs once -------------------------------------------------------------------------------------------------
-def run_job(folder, params, attempt, too_few_slots=None):
+def run_job(folder, params, attempt):
     """Run a job that makes a file and a folder; returns whether it did, or ended because the results were there."""
     os.chdir(folder)
     snakemake = SimpleNamespace(
@@ -41,12 +43,10 @@ def run_job(folder, params, attempt, too_few_slots=None):
         wildcards={},
         log=["log"],
         config={"mode": "corrected"},
-        resources={"attempt": attempt, "gpu_slots": too_few_slots},
+        resources={"attempt": attempt},
     )
     try:
         with job(snakemake):
-            if too_few_slots:
-                the_gpu_runs_out_of_memory()
             Path("made").write_text("made")
             Path("folder").mkdir(exist_ok=True)
             return True
@@ -76,19 +76,18 @@ def test_a_job_prints_the_names_of_the_configuration(tmp_path, monkeypatch):
         assert display_names.display_name("psmnet") == "Ours"
 
 
-@pytest.mark.parametrize("variable", ["SUPCORE_FOLLOWED", "SUPCORE_SHOWN_WARNINGS"])
-def test_the_jobs_of_a_run_show_each_warning_once(tmp_path, monkeypatch, variable):
-    monkeypatch.setenv(variable, str(tmp_path / "shown"))
+def test_the_jobs_of_a_run_show_each_warning_once():
     messages = ["warning: far apart", "Warning: far apart", "warning: far apart", "warning: another"]
-    records = [logging.makeLogRecord({"msg": message, "levelno": logging.WARNING}) for message in messages]
-    assert list(map(_is_no_repeated_warning, records)) == [True, False, False, True]
+    for _ in range(2):
+        with sharing_warnings():
+            assert list(map(is_new_warning, messages)) == [True, False, False, True]
 
 
-def job_runs(folder, attempt=1, too_few_slots=None, **changed_params):
+def job_runs(folder, attempt=1, **changed_params):
     """:func:`run_job` in a process of its own, because a job may end its process."""
     params = {"size": [1, 2], "checkpoint": "job.pt"} | changed_params
     with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
-        return process.submit(run_job, folder, params, attempt, too_few_slots).result()
+        return process.submit(run_job, folder, params, attempt).result()
 
 
 @pytest.fixture(scope="module")
@@ -226,12 +225,27 @@ def test_missing_memory_is_one_line_with_the_remedy(use_too_much):
     assert re.fullmatch(rf"out of memory \(.+\); {re.escape(remedy)}", explain_error(caught.value))
 
 
-def test_a_job_that_exceeds_its_share_of_a_gpu_is_tried_again(folder):
-    (folder / "made").unlink()
-    with pytest.raises(SystemExit):
-        job_runs(folder, too_few_slots=1)
-    assert "its retry uses the whole GPU" in (folder / "log").read_text()
-    assert job_runs(folder, attempt=2)
+SHARING_JOB = """
+from types import SimpleNamespace
+from snakemake.iocontainers import Namedlist
+from supcore.workflow.jobs.job import job
+
+class OutOfMemoryError(MemoryError):
+    pass
+
+files = {name: Namedlist() for name in ("input", "output", "params")}
+more = {"wildcards": {}, "log": ["log"], "config": {"mode": "corrected"}, "resources": {"gpu_mem_mb": 1000}}
+with job(SimpleNamespace(rule="make", **files, **more)) as running:
+    print(running.gpu_slots, flush=True)
+    raise OutOfMemoryError("CUDA out of memory")
+"""
+
+
+def test_a_job_that_exceeds_its_share_of_a_gpu_starts_again_with_all_of_it(tmp_path):
+    environment = os.environ | {"SUPCORE_SHAREABLE_MB": "24000"}
+    command = [sys.executable, "-c", SHARING_JOB]
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout.split()) == (1, ["1", "8"]), done.stderr
 
 
 def test_a_job_on_a_full_gpu_is_not_tried_again(folder):
