@@ -97,9 +97,11 @@ def input_names(rule: Any) -> list[str]:
     return list(map(str, rule.input))
 
 
-def planned_job(rule: Any, wildcards: dict[str, str]) -> PlannedJob:
-    """Evaluate the inputs, outputs and params of a rule, without adding a job to Snakemake's graph."""
+def planned_job(rule: Any, wildcards: dict[str, str]) -> PlannedJob | None:
+    """Evaluate a rule without adding a job to Snakemake's graph. Return None until its checkpoints have run."""
     inputs, *_ = rule.expand_input(wildcards)
+    if any("checkpoint_target" in path.flags for path in inputs):
+        return None
     outputs, _ = rule.expand_output(wildcards)
     params, _ = rule.expand_params(wildcards, inputs, outputs, None)
     named_inputs, named_outputs = map(paths_by_name, (inputs, outputs))

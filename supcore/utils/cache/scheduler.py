@@ -133,12 +133,13 @@ class Run:
             archive = ResultArchive(result)
             receipt = answer_of(result.name, self._name, Receipt)
             is_deleted = not Path(result.name).exists()
-            if is_deleted:
-                failures += filter(None, [answer_of(result.name, self._name, Failure)])
+            failure = answer_of(result.name, self._name, Failure) if is_deleted else None
+            failures += filter(None, [failure])
             with suppress(OSError, SupError):  # the next run will find the archived copy
                 if is_deleted:
-                    # The scheduler deletes even the outputs of a job that was cancelled just after it had finished.
-                    copy = next(iter(archive), None) if receipt else self._copies.get(node)
+                    copy = None if receipt else self._copies.get(node)
+                    if receipt and (failure or result.kind.noun(result)):  # the job has archived what it has finished
+                        copy = next(iter(archive), None)
                     if copy is not None and copy.folder.is_dir():
                         copy.take(result, None)
                 elif receipt and receipt.is_reused and node.job.benchmark and node in self._benchmarks:

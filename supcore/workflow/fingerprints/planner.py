@@ -13,6 +13,7 @@ from enum import Enum, auto
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
+from supcore.errors import SupError
 from supcore.utils.cache.graph import JobNode
 from supcore.utils.cache.hashing import note
 from supcore.utils.cache.messages import Failure
@@ -108,6 +109,8 @@ class Planner:
             job = planned_job(*producer)
         finally:
             self.is_evaluating = False
+        if job is None:
+            return None
         if path not in job.outputs:  # a log
             return self.node_of(job.outputs[0])
         makers = set(map(self.node_of, job.inputs))
@@ -140,6 +143,7 @@ class Planner:
             self.node_of(path)
         nodes, self._unchecked = self._unchecked, []
         self.run.decide(nodes, wanted)
+        self._check_users_inputs(nodes)
 
         for node in nodes:
             self._pending[node] = self._pending_behind(node.job.inputs)
@@ -147,6 +151,14 @@ class Planner:
         for preparation in dict.fromkeys(self._stamps[node].preparation for node in nodes):
             own_nodes = [node for node in nodes if self._stamps[node].preparation is preparation]
             preparation.after_planning(self.request, self.run, own_nodes)
+
+    def _check_users_inputs(self, nodes: Iterable[JobNode]) -> None:
+        """Refuse a stale job that lacks an input. Snakemake would drop the job, and accept its old outputs."""
+        for node in self.run.unfinished.intersection(nodes):
+            for path in set(node.job.inputs) - self.run.nodes.keys() - self._unstamped:
+                is_remote = path.startswith(".snakemake/storage/")
+                if node.exists and not is_remote and not Path(path).exists() and not self.request.shows_jobs:
+                    raise SupError(f"{path}: is missing, but {node.result.name} must be recomputed from it; restore it")
 
     def existing(self, paths: Iterable[str]) -> list[str]:
         """Return the paths of existing results, and replace each other path with the existing results upstream."""
@@ -167,16 +179,18 @@ class Planner:
 
     # ---- one job of Snakemake's graph ----
 
-    def visit(self, stamp: Stamped, first_output: str) -> JobNode:
-        """Return the node of a job that Snakemake is adding to its graph."""
+    def visit(self, stamp: Stamped, first_output: str) -> JobNode | None:
+        """Return the node of a job that Snakemake is adding to its graph; None until its checkpoints have run."""
         if self.uses_files:
-            return cast(JobNode, self.node_of(first_output))
+            return self.node_of(first_output)
         if not self._prepared:
             self.plan(stamp, [])
         if first_output not in self.run.nodes:  # a rule without a fingerprint may need it
+            self._unstamped.discard(first_output)
             self.plan(stamp, [first_output])
-        self._visited.add(self.run.nodes[first_output])
-        return self.run.nodes[first_output]
+        node = self.run.nodes.get(first_output)
+        self._visited.update(filter(None, [node]))
+        return node
 
     def must_run(self, node: JobNode) -> bool:
         """Return whether Snakemake must run a job even if its outputs exist."""

@@ -66,7 +66,7 @@ class _InputFunction(Stamped):
     def _answer(self, inputs: Inputs, wildcards: dict[str, str]) -> Inputs:
         call = self.preparation.call
         if not call.is_main:
-            return self._as_planned(inputs, self._first_output(Request(call.workflow), wildcards))
+            return self._as_planned(inputs, wildcards)
         planner = Planner.of(call.workflow)
         if planner.is_evaluating:
             return inputs
@@ -74,6 +74,8 @@ class _InputFunction(Stamped):
         first = self._first_output(planner.request, wildcards)
         inputs.pop(AWAITED, None)
         node = planner.visit(self, first) if first else None
+        if first and node is None:  # Snakemake asks again after the checkpoint that the job depends on
+            return inputs
         if node is None:  # a rule without outputs needs every input
             placed = {name: list(map(call.place, _listed(paths))) for name, paths in inputs.items()}
         else:
@@ -94,9 +96,9 @@ class _InputFunction(Stamped):
         inputs[AWAITED] = list(map(local, awaited))
         if node is None or first is None:
             return inputs
-        if not awaited and node not in planner.run.unfinished:  # Snakemake would run a job whose inputs have changed
-            awaited = list(filter(os.path.exists, recall(f"{AWAITED} by {first}") or ()))
-            inputs[AWAITED] = [before_update(ancient(local(path))) for path in awaited]
+        if not awaited and (node not in planner.run.unfinished or not node.exists):
+            inputs[AWAITED] = _last_awaited(first)
+            awaited = list(map(str, inputs[AWAITED]))
         planner.hand_over(self, node, dropped, awaited)
         stamp = _stamp_path(first)
         must_run = planner.must_run(node)
@@ -109,15 +111,27 @@ class _InputFunction(Stamped):
             raise SupError(f"{max(paths)}: two rules share one stamp; repeat `input` in `use rule … with`")
         return next(iter(paths), None)
 
-    def _as_planned(self, inputs: Inputs, first: str | None) -> Inputs:
-        """Return the inputs of a job on a cluster node, which must be those of the main process."""
-        inputs.pop(AWAITED, None)
+    def _as_planned(self, inputs: Inputs, wildcards: dict[str, str]) -> Inputs:
+        """Return the inputs of a job on a cluster node, whose Snakemake must not run any upstream job."""
+        call = self.preparation.call
+        first = self._first_output(Request(call.workflow), wildcards)
         if first is None:
             return inputs
-        for name, numbers in (order_of(first) or Order()).dropped.items():
-            if numbers:
-                inputs[name] = [path for number, path in enumerate(_listed(inputs[name])) if number not in numbers]
-        return inputs | {STAMP: _stamp_path(first)}
+        dropped = (order_of(first) or Order()).dropped
+        for name, paths in inputs.items():
+            links = []
+            for number, path in enumerate(_listed(paths)):
+                is_there = Path(call.place(path.format_map(wildcards))).exists()  # or else a job of its group makes it
+                link = Link.SETTLED if is_there else Link.PLAIN
+                links.append(Link.DROPPED if number in dropped.get(name, ()) else link)
+            inputs[name] = _kept(paths, links)
+        return inputs | {AWAITED: _last_awaited(first), STAMP: _stamp_path(first)}
+
+
+def _last_awaited(first_output: str) -> list[str]:
+    """Return what a job has last waited for, because Snakemake runs a job whose list of inputs has changed."""
+    paths = filter(os.path.exists, recall(f"{AWAITED} by {first_output}") or ())
+    return [before_update(ancient(local(path))) for path in paths]
 
 
 def _listed(paths: str | Iterable[str]) -> list[str]:
@@ -145,8 +159,9 @@ def _write_stamp(file: Path, stale: JobNode | None) -> None:
     """Create a stamp, and make it newer than the outputs of a ``stale`` node."""
     if stale is None and file.exists():
         return
-    times = [Path(path).stat().st_mtime_ns for path in stale.job.outputs if Path(path).exists()] if stale else []
-    time = min(times, default=0) + 2 * _SECOND_NS
+    outputs = list(map(Path, stale.job.outputs)) if stale else []
+    dated = filter(Path.exists, [*outputs, *(folder / ".snakemake_timestamp" for folder in outputs)])
+    time = max((path.lstat().st_mtime_ns for path in dated), default=0) + 2 * _SECOND_NS
     with file_errors(f"{file}: cannot be written", "free some disk space, or run in a writable folder"):
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(uuid4().hex, encoding="utf-8")  # Snakemake ignores a newer input whose checksum it knows

@@ -73,7 +73,8 @@ class Preparation:
         if request.makes_results:
             run.held.enter_context(sharing_warnings())
         if request.makes_results and request.locks:
-            self._lock(run)
+            for folder in (self._results, self._shared):
+                self._lock(run, folder)
         if request.makes_results and self._device_note is not None:
             # A cluster job parses the Snakefile again, on a node whose hardware may differ.
             os.environ[AUTO_DEVICE] = self._plan.config["device"]
@@ -119,17 +120,17 @@ class Preparation:
             warn_once(copied)
         self._tell_of_work(request, jobs)
 
-    def _lock(self, run: Run) -> None:
+    def _lock(self, run: Run, folder: str) -> None:
         """Keep a second run from restoring or replacing results. Snakemake checks its own lock only after planning."""
-        file = SCRATCH / f"{digest_of(self._results)[:16]}.lock"
+        file = SCRATCH / f"{digest_of(folder)[:16]}.lock"
         with file_errors(f"{file}: cannot be written", "run in a writable folder"):
             file.parent.mkdir(parents=True, exist_ok=True)
         try:
             run.held.enter_context(FileLock(file.absolute(), blocking=False, is_singleton=True, fallback_to_soft=False))
         except Timeout:
             raise SupError(
-                f"Directory cannot be locked, because another run writes to {self._results}; wait for it to end, "
-                "or use another pathvars.results"
+                f"Directory cannot be locked, because another run writes to {folder}; wait for it to end, "
+                "or start this one in another working directory"
             ) from None
         except OSError:  # the file system has no locks
             pass
