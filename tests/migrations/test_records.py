@@ -27,14 +27,16 @@ def test_reading_changes_no_record_and_a_run_only_adds_the_fingerprint(tmp_path,
 
     before = records("metadata")
     provenance = json.loads(workspace.read(RECORD))
-    assert workspace.plan(SUP, config="stored.yaml").rules == {}
-    assert "update pending" not in workspace.make(SUP, "--summary", config="stored.yaml")
+    assert "Changed for" not in workspace.plan(SUP, config="stored.yaml").text
+    assert "Changed for" not in workspace.make(SUP, "--summary", config="stored.yaml")
     workspace.make(SUP, "--report", "report.html", config="stored.yaml")
     workspace.make(SUP, "--unlock", config="stored.yaml")
     assert json.loads(workspace.read(RECORD)) == provenance
-
-    assert "Nothing to be done" in workspace.make(SUP, config="stored.yaml")
     assert records("metadata") == before
+
+    # Snakemake runs the job of a target whose rule has changed.
+    assert f"{SUP}: reused" in workspace.make(SUP, config="stored.yaml")
+    assert "Nothing to be done" in workspace.make(SUP, config="stored.yaml")
     taken_over = json.loads(workspace.read(RECORD))
     assert taken_over.pop("fingerprint")["settings"]["attack"]["steps"] == 4
     assert taken_over == provenance
