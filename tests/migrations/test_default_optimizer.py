@@ -76,8 +76,8 @@ def test_a_weaker_sup_of_144_steps_is_archived_and_continued(tmp_path):
 
     # Only a limit that would have ended the attack earlier changes its result.
     assert not list(project.path("results").glob("checkpoints/**/*.pt"))
-    assert not with_sups(project, snapshots=snapshots, continued_steps=50_000).plan(SUP).rules
-    assert "train_sup" in with_sups(project, snapshots=snapshots, continued_steps=64).plan(SUP).rules
+    assert "Changed" not in with_sups(project, snapshots=snapshots, continued_steps=50_000).plan(SUP).text
+    assert "Changed for train_sup" in with_sups(project, snapshots=snapshots, continued_steps=64).plan(SUP).text
 
 
 @pytest.mark.parametrize(

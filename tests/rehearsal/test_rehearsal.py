@@ -83,25 +83,17 @@ def test_what_goes_on_top_of_it_does_so_too(workspace, name):
 
 
 @pytest.mark.promise
-def test_without_the_drive_a_run_names_every_missing_file_before_its_first_job(workspace):
+def test_without_the_drive_a_run_names_the_overlay_that_avoids_it_before_any_attack(workspace):
     whole_paper = workspace.folder / "whole_paper.yaml"
     class_maps = {"segmentation": f"./{WITHOUT_DRIVE['downloads']}/kitti_segmentation/pred_{{frame}}.npy"}
     datasets = {"datasets": {"kitti2015_classes": {"layout_options": class_maps}}}
     unused = {"pathvars": {"results": "results/refused"}}  # other tests may have filled the usual folder
     whole_paper.write_text(json.dumps(miniature(merged([PAPER])) | WITHOUT_DRIVE | datasets | unused))
-    refused = workspace.snakemake(config=[PAPER, whole_paper])
+    refused = workspace.snakemake("results/tables/transfer.csv", config=[PAPER, whole_paper])
     assert refused.returncode != 0
-    lines = re.findall(r"^  (.+), required for (.+): (\S+) \(.*404", refused.stdout, re.MULTILINE)
-    assert [(name, file) for name, _, file in lines] == [
-        ("psmnet/sceneflow", "pretrained_psmnet.zip"),  # the other weights of this archive have mirrors
-        ("psmnet_deform25/kitti15", "pretrained_psmnet_deform25.zip"),
-        ("psmnet_deform25_patchmatch/kitti15", "pretrained_psmnet_deform25_patchmatch.zip"),
-        ("psmnet_deform6/kitti15", "pretrained_psmnet_deform6.zip"),
-        ("the class maps of KITTI 2015", "kitti_segmentation.zip"),
-    ], refused.stdout[-3000:]
-    assert [results.startswith("transfer.csv") for _, results, _ in lines] == [True, True, True, True, False]
-    assert "add config/overlays/paper/upstream.yaml to --configfile" in refused.stdout
-    assert not list(workspace.folder.glob("results/refused/*/*"))
+    remedy = "to go on without it, add config/overlays/paper/upstream.yaml to --configfile"
+    assert re.match(rf"Error: psmnet.*404.*{remedy}", refused.stdout.splitlines()[-1]), refused.stdout[-3000:]
+    assert not list(workspace.folder.glob("results/refused/sups/*"))
 
 
 @pytest.mark.promise

@@ -307,7 +307,7 @@ def test_a_renamed_data_set_keeps_its_sups_trainings_and_errors(project):
     run("mine")
     said = run("yours")
     assert not optimized(said)
-    assert "train_stereo" not in jobs(said)
+    assert "trained.safetensors: reused" in said
     assert "own: 1 perturbations, 1 of them measured before" in said
     assert b"\nyours," in project.read(TABLE)
 

@@ -232,7 +232,8 @@ class Finished:
         self.workspace.make(*self.targets, "--touch", "--forceall", "--quiet", "all", config=self.write(config))
 
     def plan(self, config):
-        return self.workspace.plan(*self.targets, config=self.write(config))
+        # Snakemake's own triggers would also plan targets that are then reused.
+        return self.workspace.plan(*self.targets, "--rerun-triggers", "mtime", config=self.write(config))
 
     def outputs(self, config):
         """The files that a run with this configuration would make."""

@@ -212,8 +212,8 @@ def test_unverified_weights_are_kept_without_their_file_and_checked_with_it(tmp_
     assert [said.count("to check them, restore module.pth") for said in runs] == [1, 1, 0]
 
     (tmp_path / "away.pth").rename(tmp_path / "module.pth")
-    assert workspace.plan(CLEAN, CONVERTED, config=config).rules == {"bundled_weights": 1}
-    workspace.make(CLEAN, config=config, cores=1)
+    said = workspace.make(CLEAN, config=config, cores=1)
+    assert ("Changed for bundled_weights" in said, f"{CLEAN}: reused" in said) == (True, True)
     assert not workspace.plan(CLEAN, config=config).rules
 
 

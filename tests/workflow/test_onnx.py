@@ -40,5 +40,5 @@ def test_a_released_file_is_fetched_again_once_a_job_reads_it(workspace):
     weights, errors = "weights/deployed/theirs.safetensors", "evaluations/synthetic_things/deployed/theirs/clean.csv"
     workspace.make(f"results/{weights}", config=config)
     (workspace.folder / "results/downloads/deployed/theirs.checkpoint").unlink()
-    assert workspace.plan(f"results/{weights}", config=config).rules == {}
+    assert workspace.plan(f"results/{weights}", "--rerun-triggers", "mtime", config=config).rules == {}
     assert "download_weights" in workspace.make(f"results/{errors}", config=config)

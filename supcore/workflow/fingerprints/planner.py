@@ -241,9 +241,11 @@ class Planner:
 
     def hand_over(self, stamp: Stamped, node: JobNode, dropped: Mapping[str, list[int]], awaited: list[str]) -> None:
         """Protect a result that Snakemake might delete, and tell its job what it needs to know."""
-        if self._stamps[node] is stamp and self.request.makes_results and not self.request.only_touches:
+        if self._stamps[node] is not stamp or not self.request.makes_results:
+            return
+        note(f"{AWAITED} by {node.result.name}", dict.fromkeys(awaited))
+        if not self.request.only_touches:
             self.run.start(node, dropped)
-            note(f"{AWAITED} by {node.result.name}", dict.fromkeys(awaited))
 
     def end(self) -> list[Failure]:
         """Restore the results of failed jobs, and return their errors."""
