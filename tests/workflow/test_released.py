@@ -73,11 +73,10 @@ def test_a_new_user_gets_a_table_on_photographs_without_the_file_that_is_gone(se
     command = ["run", table, "--cores", "2", "--configfile", *files]
     run = forked_snakemake(tmp_path, command, tmp_path / "output.txt", main=supcore)
 
-    *_, heading, missing, remedy = run.stdout.splitlines()
-    assert run.returncode == 1
-    assert heading.startswith("Error: the results lack nvtiny"), run.stdout[-3000:]
-    assert missing.startswith("  nvtiny/kitti_raw, required for transfer.csv: nvtiny_trt_weights.bin (404")
-    assert "save the files in downloads" in remedy
+    *_, heading, missing = run.stdout.splitlines()
+    assert (run.returncode, heading) == (1, "Error: some results are missing:"), run.stdout[-3000:]
+    assert missing.startswith("nvtiny/kitti_raw: ")
+    assert ("(404" in missing, "save it as" in missing) == (True, True)
     assert "CC BY-NC-SA" in (tmp_path / "results/released/downloads/datasets/eth3d.json").read_text()
 
     with (tmp_path / table).open() as stream:
