@@ -64,7 +64,7 @@ class Work:
             kind_named(kind).declare(outputs, self._hash_cache)
             receipt = answer_of(name, self.order.run, Receipt)
             if receipt is not None:
-                self._has_new_input |= not receipt.is_reused
+                self._has_new_input |= receipt.has_new_input or not receipt.is_reused
                 for path in self._inputs.keys() & receipt.outputs.keys():
                     self._inputs[path] = receipt.outputs[self._hash_cache.stand_ins.get(path, path)]
                 for recipe, files in receipt.origins.items():
@@ -181,7 +181,7 @@ class Work:
         outputs = hashes_by_path(result.outputs, record.outputs)
         origins = self._origins | {self.order.recipe: result.users_files([record], self._inputs)}
         origins = {recipe: files for recipe, files in origins.items() if files}
-        hand_in(result.name, self.order.run, Receipt(outputs, origins, is_reused))
+        hand_in(result.name, self.order.run, Receipt(outputs, origins, is_reused, self._has_new_input))
 
         hash_cache = self._hash_cache.anew()
         expected = self.order.expected

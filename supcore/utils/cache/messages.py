@@ -56,11 +56,13 @@ class Receipt:
         outputs: the hashes of the outputs, keyed by path.
         origins: the user's files behind this result and all upstream results.
         is_reused: whether the job has found its result instead of computing it.
+        has_new_input: whether this run has computed any upstream result.
     """
 
     outputs: dict[str, str | None]
     origins: Origins
     is_reused: bool
+    has_new_input: bool
 
 
 @dataclass(frozen=True)
