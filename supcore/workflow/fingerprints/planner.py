@@ -148,8 +148,10 @@ class Planner:
         for node in nodes:
             self._pending[node] = self._pending_behind(node.job.inputs)
         self._visited.update(filter(None, map(self.node_of, targets)))
-        for preparation in dict.fromkeys(self._stamps[node].preparation for node in nodes):
-            own_nodes = [node for node in nodes if self._stamps[node].preparation is preparation]
+        by_preparation: dict[Preparation, list[JobNode]] = {}
+        for node in nodes:
+            by_preparation.setdefault(self._stamps[node].preparation, []).append(node)
+        for preparation, own_nodes in by_preparation.items():
             preparation.after_planning(self.request, self.run, own_nodes)
 
     def _check_users_inputs(self, nodes: Iterable[JobNode]) -> None:
