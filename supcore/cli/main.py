@@ -23,14 +23,33 @@ from supcore.utils.process.terminal_isolation import prepare_process
 _OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # optional packages that only reports need
 
 
+def _in_one_line(error: click.UsageError) -> click.UsageError:
+    """Return the error without its context, for which Click would print the usage first."""
+    if isinstance(error, click.exceptions.NoArgsIsHelpError):
+        return error
+    message = " ".join(error.format_message().split())
+    if "unexpected extra argument" in message:
+        message += ". Put patterns such as 'left/*.png' in quotes, so that the shell does not expand them"
+    elif error.ctx and ";" not in message:  # a semicolon precedes a remedy
+        message = f"{message.removesuffix('.')} (see `{error.ctx.command_path} --help`)"
+    return click.UsageError(message)
+
+
 class Commands(click.Group):
-    """Commands that report user errors in one line, with exit code 1."""
+    """Commands that report user errors in one line, with exit code 1, or 2 for an invalid option."""
 
     def main(self, *arguments: Any, **options: Any) -> Any:
         """Read the command line, and run the command."""
         prepare_process()
         print_any_letter()
         return super().main(*arguments, **options)
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Read the options that precede the command."""
+        try:
+            return super().parse_args(ctx, args)
+        except click.UsageError as error:
+            raise _in_one_line(error) from error
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> Any:
         """Find the command, and warn about repeated options whose earlier values will be ignored."""
@@ -45,10 +64,7 @@ class Commands(click.Group):
             with entered_by("command"):
                 return super().invoke(ctx)
         except click.UsageError as error:
-            if "unexpected extra argument" not in error.message:
-                raise
-            hint = "Put patterns such as 'left/*.png' in quotes, so that the shell does not expand them"
-            raise click.UsageError(f"{error.message}. {hint}", error.ctx) from error
+            raise _in_one_line(error) from error
         except Exception as error:
             memory_error = lack_of_memory(error)
             if memory_error:
@@ -62,7 +78,7 @@ class Commands(click.Group):
             raise
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Return the command names in the order used in the documentation."""
+        """Return the command names in the order of their use."""
         return list(self.commands)
 
 
