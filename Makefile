@@ -22,7 +22,7 @@ OWN_FILES = $(BIN)/python -m supcore.workflow.launch.own_files $@ "$$REAL_FRAMES
 .PHONY: demo real released paper studies smoke rehearsal quick test test-newest test-oldest test-all test-cpus gpu-check bench check docs keys result-tables audit lock clean
 
 demo:
-	@echo "The demo attacks miniatures of the paper's three networks. It downloads no data, and takes 2 to 3 minutes on two cores."
+	@echo "The demo attacks miniatures of the paper's three networks. It downloads no data."
 	@$(MAKE) --silent --no-print-directory $(VENV)/ready
 	@$(BIN)/python -m supcore.cli.demo
 

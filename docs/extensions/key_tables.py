@@ -1,7 +1,7 @@
 """Generate the key tables in ``config/README.md`` from the configuration schema. ``make keys`` runs this script.
 
 The marker above each table, ``<!-- keys of PATH -->``, selects the keys to list. ``PATH`` is a location in the schema,
-such as ``sups.sources.<name>``, or ``$defs.recipe`` for keys that several sections share.
+such as ``sups.sources.<name>``.
 """
 
 import json
@@ -16,6 +16,8 @@ PAGE = REPOSITORY / "config/README.md"
 SCHEMA = complete_schema({}, REPOSITORY / "config/config.schema.yaml")
 # A mark, the table below it, and the line that ends the table.
 TABLE = re.compile(r"(<!-- keys of (\S+) -->\n).*?(<!-- end of keys -->\n)", re.DOTALL)
+# The sections whose keys `supcore studies` and the schema itself describe.
+ELSEWHERE = ("studies", "training", "finetuning")
 # How a reference to another key begins. Other references are to types.
 COMMON = "#/properties/"
 # The description of the keys that are such references.
@@ -26,7 +28,7 @@ Rule = dict[str, Any]  # the part of the schema for a key
 
 def written(page: str) -> str:
     """The page with current tables."""
-    paths = [path for _, path, _ in TABLE.findall(page)]
+    paths = [*ELSEWHERE, *(path for _, path, _ in TABLE.findall(page))]
 
     def with_current_table(old: re.Match[str]) -> str:
         mark, path, end = old.groups()
@@ -42,29 +44,15 @@ def table(path: str, paths: list[str]) -> str:
         lines += rows(SCHEMA, "", "", paths)
     else:
         lines += rows(rule_at(path), f"{path}.", f"{path}.", paths)
-    return "\n".join(_joined(lines) if path == "studies" else lines)
-
-
-def _joined(lines: list[str]) -> list[str]:
-    """The lines of a table, with one row at its end for the keys that have the same default and meaning."""
-    keys_by_rest: dict[str, list[str]] = {}
-    for line in lines[2:]:
-        key, _, rest = line.removeprefix("| ").partition(" | ")
-        keys_by_rest.setdefault(rest, []).append(key)
-    single_first = sorted(keys_by_rest.items(), key=lambda item: len(item[1]) > 1)
-    return [*lines[:2], *(f"| {', '.join(keys)} | {rest}" for rest, keys in single_first)]
+    return "\n".join(lines)
 
 
 def rule_at(path: str) -> Rule:
     """The rule at a path through the schema."""
     rule = SCHEMA
     for name in path.split("."):
-        if name == "<name>":  # a name that the user chooses
-            rule = resolved(rule["additionalProperties"])
-        elif name in rule["properties"]:
-            rule = resolved(rule["properties"][name])
-        else:  # `$defs`, or one of them
-            rule = resolved(rule[name])
+        is_chosen = name == "<name>"  # a name that the user chooses
+        rule = resolved(rule["additionalProperties"] if is_chosen else rule["properties"][name])
     return rule
 
 

@@ -22,6 +22,8 @@ slurm-jobname-prefix: sup
 
 # Resources of the jobs that run a network. Add your cluster's gpu_model, constraint or qos to the first entry; the
 # other entries repeat it. To request GPUs with gres instead, also set gpu: 0.
+# If your site's profile sets a slurm_partition without GPUs or with a short time limit, add another one here. Its
+# mem_mb_per_cpu, cpus_per_task and tasks override a rule's memory and threads; set sufficient values, and tasks: 1.
 set-resources:
   train_sup: &network {nodes: 1}
   train_stereo: *network

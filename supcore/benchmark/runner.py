@@ -116,7 +116,8 @@ def benchmark(
           worst case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` describes the
           attack in words, and ``worst_source`` and ``worst_size`` identify it in machine-readable form;
         - ``found``: the worst error without the pool;
-        - ``found_blind``: the error under the perturbation that was strongest on the training pairs;
+        - ``found_blind``: the error under the stripes or the white-box SUP, whichever was stronger on the training
+          pairs, so that the test pairs play no part in its selection;
         - ``worst_as_newcomer``: the worst error without stored perturbations that may have been optimized on these
           weights, with its interval ``worst_as_newcomer_ci``. A leaderboard ranks this error;
         - ``convergence``: ``decided`` if the error exceeds 50 %, ``converged`` if it has stopped growing, ``growing``
@@ -128,6 +129,7 @@ def benchmark(
           miss its strongest perturbation;
         - ``constant``: the error of the best constant disparity map;
         - ``clean`` and ``noise``: the errors without a perturbation (None without ground truth), and under noise;
+        - ``clean_bad1`` and ``worst_bad1``: the percentages of errors above 1 px;
         - ``clean_sample``: only without ground truth, some clean disparities in encoded form. From these, a leaderboard
           states how much the clean predictions of its networks differ;
         - ``white_box``: the largest error under a white-box SUP; None for a network without gradients;
@@ -145,7 +147,8 @@ def benchmark(
         - ``weights``, ``weights_hash`` and ``options``: the name of the weights, a hash of their values, and the
           options of the network;
         - ``shipped``: only present for the defended weights that come with the library;
-        - ``original_hash``: the ``weights_hash`` before fine-tuning, if the weights file stores it;
+        - ``made_by`` and ``original_hash``: the training command of defended weights, and their ``weights_hash`` before
+          the fine-tuning, if the weights file stores them;
         - ``seed``, ``effort``, ``breadth`` and ``device``: the settings that repeat the run;
         - ``reported_precision``: only present if the predictions used TensorFloat-32;
         - ``tested_by``: the attacks, in words;

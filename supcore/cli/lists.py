@@ -1,12 +1,14 @@
 """Commands that list networks, corruptions, layouts and studies, and that check the installation."""
 
 import inspect
+import json
 from pathlib import Path
 
 import click
 
 from supcore.cli.common.options import PATH, chosen_device, examples
 from supcore.cli.common.streams import pluralize
+from supcore.errors import SupError
 
 SIZES = ["256x640", "256x256"]  # the image sizes for which reference values are stored
 
@@ -56,12 +58,27 @@ def layouts() -> None:
     _print({name: _summary(layout.pairs) for name, layout in LAYOUTS.items()})
 
 
-@click.command(epilog=examples("supcore studies"))
-def studies() -> None:
-    """List the studies (experiments) that the workflow can run."""
+@click.command(epilog=examples("supcore studies", "supcore studies corruptions"))
+@click.argument("name", required=False, type=str.lower)
+def studies(name: str | None) -> None:
+    """List the studies (experiments), or describe the table and the keys of one."""
     from supcore.studies import STUDIES, find_study
 
-    _print({name: _summary(find_study(name, {})) for name in STUDIES})
+    if name is None:
+        _print({each: _summary(find_study(each, {})) for each in STUDIES})
+        return
+
+    if name not in STUDIES:
+        raise SupError(f"{name}: unknown study; choose one of {', '.join(STUDIES)}")
+    study = find_study(name, {})
+    click.echo((inspect.getdoc(study) or "").replace("``", "`"))
+    for key, rule in study.keys.items():
+        click.echo(f"\nstudies.{name}.{key}", nl=False)
+        if key in study.required:
+            click.echo(" (required)", nl=False)
+        elif "default" in rule:
+            click.echo(f" (default: {json.dumps(rule['default'])})", nl=False)
+        click.echo("\n" + click.wrap_text(f"{rule['description']}.", 120, "    ", "    "))
 
 
 def _summary(documented: object) -> str:

@@ -25,6 +25,8 @@ class AcrossDatasets(DerivedStudy):
     """Errors of each network on each dataset under white-box SUPs, by the dataset used to optimize the SUPs.
 
     The study is computed from the transfer table.
+
+    The column ``source`` is the dataset that the white-box SUP was optimized on.
     """
 
     keys = {

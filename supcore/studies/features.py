@@ -37,7 +37,14 @@ _TITLES = {"between_views": "between the views", "with_clean": "with clean featu
 
 
 class Features(UnderOwnSups):
-    """Feature correlations at each encoder stage: between perturbed and clean images, and between the two views."""
+    """Feature correlations at each encoder stage: between perturbed and clean images, and between the two views.
+
+    The table has a row for each encoder ``stage`` and its position ``layer``. ``between_views_…`` compares
+    corresponding pixels of the two views, and ``with_clean_…`` the perturbed with the clean features. Both are cosine
+    similarities after subtracting the channel means. ``reason`` explains missing values. The ``stages`` of your own
+    module must process the left and then the right view, both in one batch, or return both as a tuple. ONNX files
+    cannot be measured.
+    """
 
     keys = {
         **COMMON_KEYS,

@@ -28,6 +28,9 @@ class Finetuning(Study):
     """Errors of networks before and after adversarial fine-tuning, under original and new SUPs.
 
     The study is computed from the transfer table, in which both versions of a network are targets and sources.
+
+    The column ``condition`` is "before" for the original network, and "finetuned_original" or "finetuned_new" for the
+    fine-tuned one under the original or the new SUPs.
     """
 
     keys = {

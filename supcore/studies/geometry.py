@@ -30,7 +30,13 @@ _WAYS = ("nearer", "farther")
 
 
 class Geometry(UnderOwnSups):
-    """Pixels that appear nearer or farther than in the clean prediction, and the distribution of disparities."""
+    """Pixels that appear nearer or farther than in the clean prediction, and the distribution of disparities.
+
+    The table has a row for each range from ``disparity_from`` to ``disparity_to`` (``distance_from`` and
+    ``distance_to`` in meters), with the percentages of pixels whose ``true`` or ``predicted`` disparity is in it.
+    ``nearer`` and ``farther`` count the range's pixels that have moved by more than 3 px and 5 %, relative to all
+    pixels with ground truth; ``nearer_in_range`` and ``farther_in_range`` are relative to the range.
+    """
 
     keys = {
         **COMMON_KEYS,

@@ -35,7 +35,10 @@ ALL_LAYERS = 0  # value of the column `layer` for the mean over all layers; actu
 
 
 class Offsets(Study):
-    """Mean length of the sampling offsets of each deformable convolution on clean images."""
+    """Mean length of the sampling offsets of each deformable convolution on clean images.
+
+    The columns ``offset_…`` are in feature-map pixels. The ``layer`` 0 is the mean of all layers.
+    """
 
     keys = {"datasets": COMMON_KEYS["datasets"], "networks": COMMON_KEYS["networks"]}
     caption = (

@@ -50,6 +50,8 @@ class PerImage(Study):
 
     With snapshots, the results contain the additional column ``steps``. For targeted attacks, errors are measured
     against the target disparity, and the results include the percentage of pixels that reach it.
+
+    The column ``attack`` names the attack, and ``source`` the network that it was optimized on.
     """
 
     keys = {

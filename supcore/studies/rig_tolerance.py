@@ -37,6 +37,11 @@ class RigTolerance(DerivedStudy):
     """The largest fault of the right camera that each network tolerates.
 
     The table is computed from the table of the corruption study, whenever that study includes a fault of the rig.
+
+    The columns ``offset_px``, ``roll_degrees``, ``scale_percent``, ``exposure_stops`` and ``blur_px`` are the largest
+    tested faults up to which ``d1`` rises by at most ``tolerance`` points in both directions, at ``image_height`` ×
+    ``image_width``. ``…_mark`` is "none" or "all" if no fault or every fault is tolerated, and "one direction" if only
+    one was tested.
     """
 
     keys = {}

@@ -35,6 +35,11 @@ class RobustDesign(DerivedStudy):
 
     The mean, standard deviation and t interval are computed over the networks of one design, which differ in their
     training seed. Variation between training seeds is larger than variation between images.
+
+    The column ``n_networks`` counts the training runs of each ``design``. ``attack`` is "none", "noise", "white_box",
+    "transfer" or "control". In ``contrasts.csv``, the ``verdict`` on two designs is "finding" if there are at least ten
+    images and three training runs each, and their clean D1 is within 0.5 points. It does not imply significance, so
+    check ``effect_ci_low`` and ``effect_ci_high``.
     """
 
     keys = {

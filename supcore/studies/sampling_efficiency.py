@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 class SamplingEfficiency(Study):
-    """Errors under a SUP as a function of the number of training samples used to optimize it."""
+    """Errors under a SUP as a function of the number of training samples used to optimize it.
+
+    The column ``samples`` is the number of steps of a snapshot times the batch size.
+    """
 
     keys = {
         "datasets": COMMON_KEYS["datasets"],

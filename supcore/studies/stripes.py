@@ -29,7 +29,11 @@ STRIPES = "stripes"  # value of the column `source`
 
 
 class StripesStudy(Study):
-    """Errors under plain stripes as a function of the apparent disparity of the stripes."""
+    """Errors under plain stripes as a function of the apparent disparity of the stripes.
+
+    The column ``pretended`` is the apparent disparity. ``followed_…`` is the percentage of pixels that are wrong and
+    within 3 px of it, modulo the period.
+    """
 
     keys = {
         "datasets": COMMON_KEYS["datasets"],

@@ -27,6 +27,9 @@ class Targeted(Study):
     """Percentage of pixels at which targeted SUPs reach their target disparity.
 
     A SUP source is targeted if it has the key ``target``. The study runs if such a source exists, and has no keys.
+
+    The column ``goal``, such as "shift 5", is also the reference. ``success_…`` is the percentage of pixels within 3 px
+    of it.
     """
 
     keys = {}

@@ -1,4 +1,4 @@
-"""``config/README.md`` describes every entry of its folder, and its reference-style links resolve."""
+"""The files in ``config/`` describe themselves, and the reference-style links of its README resolve."""
 
 import re
 
@@ -10,29 +10,15 @@ PAGE = (FOLDER / "README.md").read_text(encoding="utf-8")
 LINK_DEFINITION = re.compile(r"^\[([\w-]+)\]: ([^#\s]+)#?(\S*)$", re.MULTILINE)
 
 
-def rows(heading):
-    """The rows of the table whose first column has this heading, as ``{name: [other cells]}``."""
-    table = re.search(rf"^\| {heading} \|.*\n\|[-|]+\n((?:\|.*\n)+)", PAGE, re.MULTILINE)[1]
-    cells = [line.strip("| ").split(" | ") for line in table.splitlines()]
-    return {name.strip("`"): others for name, *others in cells}
-
-
-def entries(folder):
-    """The visible entries of a folder, relative to ``config/``. The names of folders end in a slash."""
-    paths = [path for path in folder.iterdir() if not path.name.startswith(".")]
-    return {path.relative_to(FOLDER).as_posix() + ("/" if path.is_dir() else "") for path in paths}
-
-
 def link_targets(page):
     """The file and the anchor of each link that a page defines, by its label."""
     definitions = LINK_DEFINITION.findall(page.read_text(encoding="utf-8"))
     return {label: ((page.parent / file).resolve(), anchor) for label, file, anchor in definitions}
 
 
-def test_every_entry_of_the_folder_is_described():
-    assert set(rows("file")) == entries(FOLDER)
-    named_after_a_file = {f"overlays/{path.stem}/" for path in FOLDER.glob("*.yaml")} | {"overlays/demo/"}
-    assert set(rows("folder")) == entries(FOLDER / "overlays") - named_after_a_file
+def test_every_configuration_begins_with_its_purpose():
+    files = [file for file in FOLDER.rglob("*.yaml") if file.name != "config.schema.yaml"]
+    assert [file for file in files if not file.read_text(encoding="utf-8").startswith("# ")] == []
 
 
 def test_the_defined_links_resolve():

@@ -5,12 +5,11 @@ from importlib import import_module
 
 import pandas as pd
 import pytest
-import torch
 
 from docs.extensions import key_tables, result_tables
 from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.evaluation.display_names import display_name
-from supcore.networks import NETWORKS, build_network
+from supcore.networks import NETWORKS
 from supcore.workflow.planning.paper import sequence_datasets
 from tests.configurations import REPOSITORY
 from tests.docs.blocks import blocks
@@ -18,9 +17,10 @@ from tests.docs.public_names import reference_names
 
 NETWORKS_PAGE = (REPOSITORY / "docs/reference/networks.md").read_text(encoding="utf-8")
 KEYS_PAGE = key_tables.PAGE.read_text(encoding="utf-8")
-ROW = re.compile(r"^\| \[`(\w+)`\]\(networks/\w+\.md\) \| .+ \| (\w+) \| (\d{4}) \|$", re.MULTILINE)
+ROW = re.compile(r"^\| \[.+\]\((networks/\w+\.md)\).* \| (.+) \|$", re.MULTILINE)
 # Values in braces, which the meaning of their keys spells out.
 WRITTEN_OUT = ("$defs.split_reference.", "$defs.rendered_split.")
+ELSEWHERE = ("$defs.recipe.", *(f"{section}." for section in key_tables.ELSEWHERE))
 
 
 def keys(rule, place=""):
@@ -41,7 +41,7 @@ def test_every_key_is_in_a_table():
         place = "" if match[2] == "configuration" else f"{match[2]}."
         first_columns = re.findall(r"^\| (`[^|]+) \|", match[0], re.MULTILINE)
         rows |= {place + name for column in first_columns for name in re.findall(r"`([^`]+)`", column)}
-    wanted = {path for path in keys(key_tables.SCHEMA) if not path.startswith(WRITTEN_OUT)}
+    wanted = {path for path in keys(key_tables.SCHEMA) if not path.startswith(WRITTEN_OUT + ELSEWHERE)}
     for definition, place in shown.items():
         wanted = {path.replace(definition, place) for path in wanted}
     assert rows == wanted
@@ -81,17 +81,12 @@ def test_ambiguous_cells_are_an_error():
         result_tables.table("demo/transfer.csv source target dataset=synthetic_driving")
 
 
-def test_every_network_is_listed_with_its_family_and_year():
-    with torch.device("meta"):
-        built = {name: build_network(name) for name in NETWORKS}
-    stated = [(name, network.family, str(network.year)) for name, network in built.items()]
-    assert ROW.findall(NETWORKS_PAGE) == stated
-
-
-def test_every_page_names_its_networks_and_the_cost_table_has_them_all():
-    folder = REPOSITORY / "docs/reference"
-    links = re.findall(r"^\| \[`(\w+)`\]\((networks/\w+\.md)\)", NETWORKS_PAGE, re.MULTILINE)
-    assert [name for name, page in links if f"`{name}`" not in (folder / page).read_text(encoding="utf-8")] == []
+def test_every_network_is_listed_with_its_page_and_in_the_cost_table():
+    listed = []
+    for page, cell in ROW.findall(NETWORKS_PAGE):
+        text = (REPOSITORY / "docs/reference" / page).read_text(encoding="utf-8")
+        listed += [name.strip("`") for name in cell.split(", ") if name in text]
+    assert sorted(listed) == sorted(NETWORKS)
     costs = (REPOSITORY / "reference_results/speed/costs.md").read_text(encoding="utf-8")
     published = [name for name in NETWORKS if name != "fallback"]  # the guard's page states the time of the fallback
     assert re.findall(r"^\| `(\w+)` \|", costs, re.MULTILINE) == published

@@ -45,8 +45,12 @@ class SupResult:
     """Results of an optimization, in addition to the SUP itself.
 
     Attributes:
-        history: one row per validation. With ``multistart``, each row also contains the numbers of its ``round`` and
-            its initialization (``start``), and ``step`` counts over all initializations.
+        history: one row per validation, with the completed ``step``, the mean ``loss`` since the previous row, the
+            ``clipped_fraction`` of gradient elements above ``alpha``, and the norms ``linf`` and ``l2`` of the tiles.
+            ``d1_…`` and ``epe_…`` are the errors on the perturbed validation pairs against each reference, and
+            ``target_success`` is the percentage of pixels within 3 px of a target. With ``multistart``, ``round`` and
+            ``start`` number the round and the initialization, ``step`` counts over all initializations, and candidates
+            are validated at step 0.
         snapshots: the SUP after each of ``snapshot_steps``, by the number of the step, on the CPU. With ``multistart``,
             a snapshot is the strongest SUP that was validated up to that step.
         header: entries for the SUP's file, see :meth:`~supcore.perturbation.StereoPerturbation.save`. It is empty

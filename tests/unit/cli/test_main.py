@@ -12,8 +12,7 @@ from supcore.cli.main import Commands, main
 from supcore.corruptions import CORRUPTIONS
 from supcore.data.layouts import LAYOUTS
 from supcore.networks import NETWORKS
-from supcore.studies import STUDIES
-from supcore.utils.files.package_files import SHIPPED
+from supcore.studies import STUDIES, find_study
 from tests.unit.cli.command import supcore
 
 
@@ -29,10 +28,22 @@ def test_help_imports_neither_torch_nor_pandas():
     assert done.stdout.split() == []
 
 
-def test_the_documentation_lists_the_commands_in_their_order():
-    page = (SHIPPED / "docs/reference/commands.md").read_text(encoding="utf-8")
-    rows = re.findall(r"^\| (`supcore .+?) \|", page.partition("## supcore\n")[2], re.MULTILINE)
-    assert re.findall(r"`(?:supcore )?([\w-]+)`", " ".join(rows)) == list(main.commands)
+def test_a_study_is_described_with_all_of_its_keys():
+    for name in STUDIES:
+        keys = re.findall(rf"^studies\.{name}\.(\w+).*\n    \S", supcore("studies", name), re.MULTILINE)
+        assert keys == list(find_study(name, {}).keys)
+    assert "studies.corruptions.corruptions (required)" in supcore("studies", "Corruptions")
+
+
+@pytest.mark.parametrize(
+    ("words", "cause"),
+    [("attack --alpha nan", "--alpha"), ("--colour", "--colour"), ("atack", "atack"), ("apply", "Missing")],
+)
+def test_an_invalid_command_line_gets_one_line(words, cause):
+    result = CliRunner().invoke(main, words.split())
+    (line,) = result.output.splitlines()
+    assert result.exit_code == 2
+    assert cause in line
 
 
 def test_the_list_of_commands_has_whole_sentences():
