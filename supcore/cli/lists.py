@@ -61,7 +61,7 @@ def layouts() -> None:
 @click.command(epilog=examples("supcore studies", "supcore studies corruptions"))
 @click.argument("name", required=False, type=str.lower)
 def studies(name: str | None) -> None:
-    """List the studies (experiments), or describe the table and the keys of one."""
+    """List the studies, or describe the table and keys of one."""
     from supcore.studies import STUDIES, find_study
 
     if name is None:
