@@ -5,7 +5,7 @@ from contextlib import nullcontext
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import stored_pair
 from supcore.data.manifest import StereoSample, write_manifest
-from supcore.data.plausibility import check_pairs, doubt_gray_levels, views_of
+from supcore.data.plausibility import check_pairs, doubt_depth_of_split, doubt_gray_levels, views_of
 from supcore.data.sequences import are_frames_of_a_video
 from supcore.networks.guard.drifted_pairs import accepting_drift
 from supcore.plan.configured_files import listed_pairs
@@ -20,6 +20,7 @@ with job(snakemake) as running:
     samples = [StereoSample(**row) for row in pairs.rows]
     doubt_damaged_files(samples)
     doubt_gray_levels(samples)  # check all pairs here, since later jobs may read them from a cache
+    doubt_depth_of_split(samples, pairs.recording)
     with accepting_drift(tuple(params.realigned_at)) if params.realigned_at else nullcontext():
         check_pairs(samples, stored_pair)
 

@@ -33,6 +33,7 @@ class IndexedPairs:
 
     Attributes:
         rows: manifest rows, one per pair of the split.
+        recording: the paths of the left and the right image of all pairs that are not excluded.
         found: number of pairs in the whole dataset, before exclusions and the split are applied.
         expected: number of pairs in a complete copy of the dataset; None if unknown.
         excluded: number of excluded pairs; None without an exclusion list.
@@ -40,6 +41,7 @@ class IndexedPairs:
     """
 
     rows: list[dict[str, str]]
+    recording: list[tuple[Path, Path]]
     found: int
     expected: int | None
     excluded: int | None
@@ -118,6 +120,7 @@ def index_pairs(
         rows.append(row)
     return IndexedPairs(
         rows=rows,
+        recording=[(pair["left"], pair["right"]) for pair in kept],
         found=len(pairs),
         expected=expected,
         excluded=None if exclude is None else len(pairs) - len(kept),

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from multiprocessing.pool import ThreadPool
+from pathlib import Path
 from weakref import WeakSet
 
 import numpy as np
@@ -127,6 +128,14 @@ def doubt_cropping(sizes: Mapping[str, tuple[int, int]], remedy: str) -> None:
 def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
     """Report if any pair keeps too few gray levels or has another bit depth, and suggest a common value range."""
     _report_levels(_levels_of_all(samples))
+
+
+def doubt_depth_of_split(split: Sequence[StereoSample], recording: Sequence[tuple[Path, Path]]) -> None:
+    """Report if a split suggests another bit depth than the left and right images of its whole recording."""
+    levels = _levels_of_all(split[:1])
+    if any(image.inferred_bits for image in levels):
+        samples = [StereoSample(str(left), str(right)) for left, right in recording]
+        report_failed_checks(*doubts_about_depths(levels + _levels_of_all(_spread(samples, _PAIRS_FOR_RANGE))))
 
 
 def _report_levels(levels: Sequence[Levels]) -> None:

@@ -13,7 +13,7 @@ from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import StereoSample
-from supcore.data.plausibility import check_pairs
+from supcore.data.plausibility import check_pairs, doubt_depth_of_split
 from supcore.errors import SupError
 from supcore.utils.files.lookup import is_readable_folder
 from supcore.utils.files.package_files import shipped_file
@@ -68,13 +68,14 @@ def paper_pairs(
     layout_options = dict(layout.as_published) if as_published else {}
     layout_options |= settings.get("layout_options", {})
     layout_options |= options
-    rows = index_pairs(settings["layout"], root, _frames(split, splits), images_only=to_attack, **layout_options).rows
-    samples = [StereoSample(**row) for row in rows]
+    pairs = index_pairs(settings["layout"], root, _frames(split, splits), images_only=to_attack, **layout_options)
+    samples = [StereoSample(**row) for row in pairs.rows]
     if truth_options:
         samples = _with_encoding(samples, truth_options, layout_options)
     if stored_range is not None:
         samples = [replace(sample, value_range=range_text(stored_range)) for sample in samples]
     check_pairs(samples, stored_pair)
+    doubt_depth_of_split(samples, pairs.recording)
     return StereoDataset(samples, image_size or tuple(paper["image_size"]))
 
 

@@ -14,6 +14,7 @@ from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.overlap import shared_images
 from supcore.errors import SupError
 from supcore.evaluation.pair_hashes import pair_hash, pixel_hash
+from supcore.evaluation.published.paper_datasets import paper_pairs
 from supcore.utils.files import write_json
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.cli.command import STREETS, TOY, refused, run, supcore
@@ -234,3 +235,10 @@ def test_a_dim_pair_of_a_recording_is_not_brightened(tmp_path):
         find_pairs(*folders)
     bright, dim = StereoDataset(find_pairs(*folders, value_range=(0, 4095)))
     assert float(dim.left.float().mean() / bright.left.float().mean()) == pytest.approx(0.25, abs=0.01)
+
+
+def test_a_dim_split_of_a_recording_is_not_brightened(tmp_path):
+    write_pair(tmp_path, lambda view: 16 * view.astype(np.uint16), "0.png")
+    write_pair(tmp_path, lambda view: 4 * view.astype(np.uint16), "1.png")
+    with pytest.raises(SupError, match=r"1\.png: uses only 10 bits, but .*0\.png uses 12"):
+        paper_pairs("pairs", tmp_path, "1:")
