@@ -37,7 +37,7 @@ def test_a_study_is_described_with_all_of_its_keys():
 
 @pytest.mark.parametrize(
     ("words", "cause"),
-    [("attack --alpha nan", "--alpha"), ("--colour", "--colour"), ("atack", "atack"), ("apply", "Missing")],
+    [("attack --alpha nan", "--alpha"), ("--colour", "--colour"), ("nothing", "nothing"), ("apply", "Missing")],
 )
 def test_an_invalid_command_line_gets_one_line(words, cause):
     result = CliRunner().invoke(main, words.split())
