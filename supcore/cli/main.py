@@ -31,7 +31,8 @@ def _in_one_line(error: click.UsageError) -> click.UsageError:
     if "unexpected extra argument" in message:
         message += ". Put patterns such as 'left/*.png' in quotes, so that the shell does not expand them"
     elif error.ctx and ";" not in message:  # a semicolon precedes a remedy
-        message = f"{message.removesuffix('.')} (see `{error.ctx.command_path} --help`)"
+        stop = "" if message.endswith((".", "?")) else "."
+        message += f"{stop} See `{error.ctx.command_path} --help`."
     return click.UsageError(message)
 
 
