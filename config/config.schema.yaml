@@ -503,40 +503,6 @@ properties:
               description: Maximum number of labeled pairs, chosen at even intervals. Unlabeled pairs are not used.
               $ref: "#/$defs/count"
               default: 400
-        guard:
-          description: >-
-            Train a `fallback` and its arbiter against long attacks, as `supcore defend --guard` does. Requires
-            `crop_size` and the network option `arbiter`. Random cameras replace `augmentation`.
-          type: object
-          additionalProperties: false
-          required: [networks]
-          properties:
-            networks:
-              description: List of `{network, weights}` whose disparities the arbiter learns to judge.
-              type: array
-              minItems: 1
-              items:
-                type: object
-                additionalProperties: false
-                required: [network, weights]
-                properties:
-                  network: {$ref: "#/$defs/name"}
-                  weights: {$ref: "#/$defs/name"}
-            epsilons:
-              description: Epsilons, of which each attack draws one. The default is that of `supcore defend`.
-              $ref: "#/$defs/epsilons"
-            probability:
-              description: Fraction of the crops that are perturbed. The default is that of `supcore defend --guard`.
-              type: number
-              exclusiveMinimum: 0
-              maximum: 1
-            attack_steps:
-              description: Steps of each of the three attacks on the frozen guard. The default, 0, omits them.
-              type: integer
-              minimum: 0
-            usual_size:
-              description: "`[height, width]` at which the guard will mostly see the pairs. The default is their own size."
-              $ref: "#/$defs/size"
         features:
           description: >-
             Instead of `start`, copy only the feature extractor. Both networks must be variants of PSMNet or DeepPruner.
@@ -562,7 +528,7 @@ properties:
             1. Requires `teacher`.
           type: number
           minimum: 0
-      dependentRequired: {teacher: [crop_size], guard: [crop_size], feature_rate: [teacher], offset_rate: [teacher]}
+      dependentRequired: {teacher: [crop_size], feature_rate: [teacher], offset_rate: [teacher]}
 
   finetuning:
     description: Recipes for adversarial fine-tuning, under names that you choose.
@@ -577,7 +543,7 @@ properties:
         validation:
           description: >-
             `{dataset, split}` on which the errors of the training history are measured. With `alternating`, the final
-            weights must pass the closing check on these pairs.
+            weights must pass the clean-error check of `supcore defend` on these pairs, unless they are a `fallback`.
           $ref: "#/$defs/split_reference"
         start:
           description: Weights to fine-tune.
@@ -630,17 +596,17 @@ properties:
               default: [0]
         alternating:
           description: >-
-            Alternate between attacks and training; `{}` selects the defaults. This method
+            Alternate between attacks and training, as `supcore defend` does; `{}` selects the defaults. This method
             needs no ground truth, uses at most 400 pairs, requires `crop_size`, and ignores `vertical_flip` and
             `input_diversity`. See `config/overlays/compare/defense_kitti.yaml` for complete recipes.
           type: object
           additionalProperties: false
           properties:
             epsilons:
-              description: Epsilons, of which each perturbed crop draws one. The default is `[0.018, 0.021, 0.024]`.
+              description: Epsilons, of which each perturbed crop draws one. The default is that of `supcore defend`.
               $ref: "#/$defs/epsilons"
-            sensors:
-              description: If `true`, most crops get random dim light, noise or smooth surfaces.
+            every_step:
+              description: If `true`, each crop is attacked before its step instead of in pauses, as for a guard's fallback.
               type: boolean
             attacks:
               description: Number of attacks. The default grows with the steps.
@@ -658,8 +624,8 @@ properties:
               type: boolean
         probability:
           description: >-
-            Probability of perturbing a batch with `sups` (default 0.5), or a crop with `alternating` (default
-            0.85).
+            Probability of perturbing a batch with `sups` (default 0.5), or a crop with `alternating` (default as in
+            `supcore defend`).
           $ref: "#/$defs/probability"
         selection:
           description: >-

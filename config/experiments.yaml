@@ -29,7 +29,7 @@ guard:
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv]
 
 defense_kitti:
-  about: The recipe `alternating` on AnyNet, with three seeds
+  about: The method of `supcore defend` on AnyNet, with three seeds
   data: KITTI raw and 2015
   time: 2 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml]

@@ -1,5 +1,5 @@
-# Trains the guard's fallback and its arbiter from scratch, against attacks on their own weights. Use a GPU.
-#   snakemake --cores all results/fallback/weights/fallback/robust.safetensors --configfile config/fallback.yaml
+# Trains the guard's fallback from scratch: first on clean pairs, then against attacks on its own weights.
+#   snakemake --cores 1 results/fallback/weights/fallback/robust.safetensors --configfile config/fallback.yaml
 #
 # The result is resources/fallback/fallback.safetensors. ETH3D, MiddEval3, DrivingStereo and the test frames of the
 # experiment `compare` are reserved for measuring it.
@@ -17,54 +17,7 @@ datasets:
   kitti_raw:
     layout: kitti_raw
     root: data/real_frames/kitti_raw
-    splits:
-      train:  # every sixth pair of two drives, and two pairs of a third
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000000
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000006
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000012
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000018
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000024
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000030
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000036
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000042
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000048
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000054
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000060
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000066
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000072
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000078
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000084
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000090
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000096
-        - 2011_09_26_drive_0001_sync/image_02/data/0000000102
-        - 2011_09_26_drive_0002_sync/image_02/data/0000000000
-        - 2011_09_26_drive_0002_sync/image_02/data/0000000008
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000000
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000006
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000012
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000018
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000024
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000030
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000036
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000042
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000048
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000054
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000060
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000066
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000072
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000078
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000084
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000090
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000096
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000102
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000108
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000114
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000120
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000126
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000132
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000138
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000144
-        - 2011_09_26_drive_0005_sync/image_02/data/0000000150
+    splits: {train: ":272"}  # of 2011_09_26: drive 0001, the first ten pairs of 0002, and 0005
   kitti2015:
     layout: kitti2015
     root: data/real_frames/kitti2015
@@ -78,38 +31,54 @@ datasets:
   middlebury2006:
     layout: middlebury2006
     splits: {train: ":"}
+  things:
+    layout: synthetic
+    scene: things
+    max_disparity: 64
+    splits: {train: 24}
 
 networks:
   psmnet:
     weights: {teacher: {registry: teacher}}
-  anynet:
-    weights: {kitti15: {registry: kitti15}}
-  rtstereonet:
-    weights: {kitti15: {registry: kitti15}}
   fallback:
-    options: {wide: true, arbiter: true}
+    options: {max_disparity: 128}  # a short range trains faster, and the weights fit every range
     weights:
-      robust: {train: robust, seed: 0}
+      clean: {train: clean, seed: 0}
+      robust: {finetune: robust, seed: 0}
 
 training:
-  robust:
-    teacher: {network: psmnet, weights: teacher}
-    datasets:
-      - {dataset: kitti_raw, split: train}
-      - {dataset: kitti2015, split: train}
-      - {dataset: middlebury2006, split: train}
+  clean:
+    <<: &common
+      teacher: {network: psmnet, weights: teacher, pairs: 56}
+      datasets:
+        - {dataset: kitti_raw, split: train}
+        - {dataset: kitti2015, split: train}
+        - {dataset: middlebury2006, split: train}
+        - {dataset: things, split: train}
+      image_size: [256, 640]
+      crop_size: [160, 288]
+      augmentation: {vertical_flip: 0, color: 0.4, view_color: 0.05}
+      max_target: 120
+      batch: 2
+      optimizer: soap
+      gradient_clip: 1.0
+      checkpoint_every: 400
     validation: [{dataset: kitti2015, split: validation}]
-    guard:
-      networks: [{network: anynet, weights: kitti15}, {network: rtstereonet, weights: kitti15}]
-      usual_size: [256, 640]
-      attack_steps: 2500
-    crop_size: [256, 384]
-    steps: 4000
-    batch: 46
-    optimizer: soap
+    steps: 1200
+    learning_rate: 0.005
+
+finetuning:
+  robust:
+    <<: *common
+    start: {network: fallback, weights: clean}
+    validation: {dataset: kitti2015, split: validation}
+    augmentation: {vertical_flip: 0, color: 0.2, view_color: 0.03}
+    crop_size: [192, 288]
+    steps: 7000
     learning_rate: 0.003
-    gradient_clip: 1.0
+    probability: 0.8
+    alternating: {every_step: true}
 
 evaluation:
   datasets:
-    kitti2015: {split: validation, weights: [robust, teacher, kitti15]}
+    kitti2015: {split: validation, weights: [robust, teacher]}

@@ -122,7 +122,6 @@ rule train_stereo:
             start=starting_weights,
             teacher=lambda wc: weights_in_recipe(wc, "teacher"),
             features=lambda wc: weights_in_recipe(wc, "features"),
-            guarded=guarded_weights,
         ),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",

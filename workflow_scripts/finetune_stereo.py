@@ -9,7 +9,7 @@ from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AdversarialFinetuning, AlternatingFinetuning
 from supcore.training.before_after import DefenseCheck
-from supcore.training.defaults import SHORT_TRAINING
+from supcore.training.check_budget import SHORT_TRAINING, check_efforts
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.training import job_seed, starting_network, store, train
@@ -41,12 +41,12 @@ def main():
         if "alternating" in recipe:
             origin["defense"] = "alternating"
 
-        # The clean error must pass a check.
+        # As in `supcore defend`, the clean error must pass a check. A fallback is exempt, since it is never used alone.
         check = None
-        if "alternating" in recipe:
-            steps = recipe.get("steps", SHORT_TRAINING)
+        if "alternating" in recipe and network.architecture != "fallback":
             size = validation.image_size
-            check = DefenseCheck(network.eval(), validation, validation, size, steps, job_seed(snakemake))
+            efforts = check_efforts(network, size, len(validation), recipe.get("steps", SHORT_TRAINING))
+            check = DefenseCheck(network.eval(), validation, validation, size, efforts, job_seed(snakemake))
         history = train(snakemake, running, network, extension)
 
         # Record the training pairs in the weights header, so that a benchmark can warn if it tests on them.
@@ -59,8 +59,8 @@ def main():
         if check:
             least = extension.original_share
             rejected = Path(snakemake.output.weights).with_suffix(".rejected.safetensors")
-            share = check.choose_blend(header, rejected, least)
-            if check.reasons:
+            share = check.choose_blend(least, header, rejected, present_share=least)
+            if check.failed:
                 running.warn(
                     f"{snakemake.wildcards.network}: uses an original_share of {share:g}, because {least:g} raises "
                     f"{check.reasons[least]}"

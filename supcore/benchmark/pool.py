@@ -28,7 +28,7 @@ FOLDERS = (
     "resources/kitti2015_sups",
     "reference_results/benchmark/rows/proofs",
     # The long attacks on a guarded network.
-    *(f"resources/guard_sups/seed{seed}" for seed in range(3)),
+    *(f"reference_results/guard/run/sups/anynet_guarded_tall/kitti15/tall64_eps0.02/seed{seed}" for seed in range(3)),
 )
 # The period and offset in pixels of horizontal stripes, which the benchmark's searches never try. Short periods are
 # listed with several offsets, because their effect can depend on the phase.
@@ -130,8 +130,10 @@ def shipped_entries() -> list[PoolEntry]:
     entries = []
     for folder in FOLDERS:
         for file in sorted((SHIPPED / folder).glob("*.safetensors")):
+            if file.stem == "snapshots":  # a stored run keeps the intermediate tiles next to each SUP
+                continue
             entry = read_entry(file, sources.get(file.stem, POOL))
-            if file.stem == "sup":  # all SUPs of the workflow have this file name, so results need a distinct name
+            if file.stem == "sup":  # all SUPs of a stored run have this file name, so results need a distinct name
                 source = entry.header["source"]  # it begins with the architecture
                 header = entry.header | {"network": source.partition("_")[0]}
                 entry = replace(entry, name=f"{source}_{file.parent.name}", header=header)

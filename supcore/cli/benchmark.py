@@ -233,7 +233,7 @@ def benchmark(
             result["doubts"] = [*doubts, *doubts_of_pairs, *result.get("doubts", [])]
         if weights and Architecture(network).is_onnx:  # the path of a downloaded file differs between machines
             result["options"]["path"] = network
-        made_by = training_command(weights)
+        made_by = training_command(model, weights)
         if made_by:
             result["made_by"] = made_by
         if recipe:

@@ -13,7 +13,6 @@ _WIDTHS = ("base_channels", "pyramid_channels", "refinement_channels", "hourglas
 _DEPTHS = ("block_counts", "aggregation_modules", "deformable_modules", "gru_levels", "correlation_levels")
 _DESIGN = ["deformable_layers", "deformable_features", "shared_backbone", "context_norm", "halvings", "matching_scale"]
 _DESIGN += ["groups", "concatenated_channels", "correlation_radius", "propagation", "intervals", "range_samples"]
-_DESIGN += ["wide"]
 
 Kind = Literal["narrow", "mini", "modified"]
 

@@ -48,11 +48,10 @@ def state_summary(records: pd.DataFrame) -> pd.DataFrame:
         records = records.assign(corruption=NO_CORRUPTION, severity="0")
     single = records[records.groupby("corruption")["severity"].transform("nunique") == 1]
     frames = single.drop_duplicates(["source", "corruption", "image"])
-    frames = frames.assign(alarm=frames["perturbed"] > 0.5)
-    means = frames.groupby(["source", "corruption"])[["offset", "roll", "replaced", "evidence", "alarm"]].mean()
+    means = frames.groupby(["source", "corruption"])[["offset", "roll", "replaced", "evidence"]].mean()
     rows = sorted(means.index, key=_row_order)
-    table = means.loc[rows] * [1, 1, 100, 100, 100]
-    table.columns = pd.Index(["offset (px)", "roll (degrees)", "replaced (%)", "evidence (%)", "attack alarms (%)"])
+    table = means.loc[rows] * [1, 1, 100, 100]
+    table.columns = pd.Index(["offset (px)", "roll (degrees)", "replaced (%)", "evidence (%)"])
     table.index = pd.Index([_row_heading(source, corruption) for source, corruption in rows])
     return table
 

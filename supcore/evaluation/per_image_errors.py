@@ -23,7 +23,7 @@ from supcore.evaluation.conditions import Condition
 from supcore.evaluation.metric_registry import METRICS
 from supcore.evaluation.predictions import Prediction, Target, predict_attacked
 from supcore.metrics import valid_pixels
-from supcore.networks.guard.network import REPORTED
+from supcore.networks.guard.network import GuardState
 from supcore.networks.passes import MOST_UNREAD, Passes
 from supcore.utils.files import atomic_path
 
@@ -148,7 +148,7 @@ def _read(unread: Sequence[_Unread]) -> list[Row]:
                 # The metrics return 0 for an image without a valid pixel, which would lower the mean over the images.
                 row[column] = error if count > 0 else None
             row["n_valid"] = int(count)
-            row.update(zip(REPORTED, errors[len(columns) :], strict=False))
+            row.update(zip(GuardState._fields, errors[len(columns) :], strict=False))
             rows.append(row)
     return rows
 

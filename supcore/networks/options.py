@@ -372,13 +372,9 @@ class FallbackOptions:
 
     Attributes:
         max_disparity: disparity range in pixels; a multiple of 8. The same weights fit every range.
-        wide: whether the network has the larger numbers of channels of the included fallback.
-        arbiter: whether the weights include the guard's arbiter. Without one, a guard adds the included arbiter.
     """
 
     max_disparity: int = 192
-    wide: bool = field(default=False, metadata=ONLY_IF_SET)
-    arbiter: bool = field(default=False, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
         check_multiple(self, 8, "max_disparity")

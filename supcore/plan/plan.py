@@ -324,9 +324,6 @@ class Plan:
             if key in recipe:  # the options of these networks affect the distilled weights
                 built = self.built(recipe[key]["network"], recipe[key]["weights"])
                 recipe[key] = {**recipe[key], "built": built}
-        if "guard" in recipe:
-            mains = [main | {"built": self.built(**main)} for main in recipe["guard"]["networks"]]
-            recipe["guard"] = recipe["guard"] | {"networks": mains}
         return recipe
 
     @cached_property

@@ -5,7 +5,7 @@ from typing import Any
 
 from supcore.errors import SupError, sanitized
 from supcore.migrations.checkpoints import REMOVED_METHODS
-from supcore.training.removed_methods import LAST_RELEASE, LAST_WITH_EVERY_STEP
+from supcore.training.removed_methods import LAST_RELEASE
 
 # Maps each kind of weights that a recipe produces to the configuration section that contains these recipes.
 SECTIONS = {"train": "training", "finetune": "finetuning"}
@@ -25,12 +25,6 @@ def refuse_removed_methods(config: Config) -> None:
     if not isinstance(recipes, Mapping):
         return
     for name, recipe in recipes.items():
-        alternating = recipe.get("alternating") if isinstance(recipe, Mapping) else None
-        if isinstance(alternating, Mapping) and alternating.get("every_step"):
-            raise SupError(
-                f"config key finetuning.{sanitized(name)}.alternating.every_step: was replaced by the key guard of a "
-                f"training recipe; use that, or finish with {LAST_WITH_EVERY_STEP} and list the weights file as bundled"
-            )
         for method in REMOVED_METHODS:
             if isinstance(recipe, Mapping) and recipe.get(method) is not None:
                 raise SupError(
@@ -72,13 +66,8 @@ def start_of(config: Config, network: str, weights: str) -> tuple[str, str] | No
     return None
 
 
-def guarded_networks(recipe: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the entries ``{network, weights}`` whose disparities the arbiter of a recipe learns to judge."""
-    return list(recipe.get("guard", {}).get("networks", []))
-
-
 def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, str]]:
-    """Map ``start``, ``teacher``, ``features`` and each guarded network of a recipe to its (network, weights)."""
+    """Map the recipe keys ``start``, ``teacher`` and ``features`` to the (network, weights) that they refer to."""
     places = {}
     start = start_of(config, network, weights)
     if start is not None:
@@ -89,8 +78,6 @@ def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, 
         for key in ("teacher", "features"):
             if key in recipe:
                 places[key] = (recipe[key]["network"], recipe[key]["weights"])
-        for number, main in enumerate(guarded_networks(recipe), start=1):
-            places[f"guarded network {number}"] = (main["network"], main["weights"])
     return places
 
 

@@ -1,15 +1,16 @@
-"""Train the guard of a network with one call."""
+"""Make a network robust with one call."""
 
 import logging
 import math
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import asdict, replace
+from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import torch
 from torch.utils.data import Dataset
+from tqdm import tqdm
 
 from supcore.attack.crops import check_crop_size
 from supcore.attack.search_utils import evenly_spaced
@@ -17,37 +18,32 @@ from supcore.attack.sup.seen_pairs import tuning_header_of
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import StereoDataset, whole_tiles
 from supcore.data.given_pairs import chosen_pairs, given_pairs
+from supcore.errors import SupError
 from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.predictions import judge_matcher
-from supcore.networks import StereoNetwork, build_network
+from supcore.networks import StereoNetwork
 from supcore.networks.base import folded_error
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.eval_mode import evaluation_mode
-from supcore.networks.guard.network import GuardedNetwork
+from supcore.networks.guard.network import GuardedNetwork, trained_part, unguarded
 from supcore.networks.loading.finetuning_deltas import origin_header
+from supcore.networks.options import FallbackOptions
 from supcore.networks.output_checks import network_name
 from supcore.networks.spec.advice import advice, option_text
 from supcore.networks.spec.bare_modules import check_network
-from supcore.networks.spec.origin_and_options import WeightsOrigin, origin_of, record_origin
-from supcore.training.attacks import attack_target
+from supcore.networks.spec.origin_and_options import origin_of, record_origin
+from supcore.training.attacks import window
 from supcore.training.before_after import DefenseCheck, RejectedError
 from supcore.training.callers_network import borrowed
-from supcore.training.defaults import (
-    CHECKPOINT_EVERY,
-    CROP_SIZE,
-    MOST_HELD_OUT,
-    SHORT_TRAINING,
-    Settings,
-    guard_settings,
-)
+from supcore.training.check_budget import Efforts, check_efforts
+from supcore.training.defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST_HELD_OUT, Settings, default_settings
 from supcore.training.defense_result import DefenseResult
-from supcore.training.guard.earlier_run import earlier_run
-from supcore.training.guard.training import GuardOptions, train_guard
+from supcore.training.finetuning import AlternatingFinetuning
 from supcore.training.options import Piecewise, TrainingOptions
-from supcore.training.pseudo_labels import MATCHED_PAIRS, MOST_PAIRS, LabeledPairs, labeled, large_disparity
-from supcore.training.removed_methods import FOR_ITSELF, is_without_arbiter, protect_checkpoint, unfinished_job
-from supcore.training.trainable import check_precision
-from supcore.training.trainer import Row
+from supcore.training.pseudo_labels import MATCHED_PAIRS, MOST_PAIRS, labeled, large_disparity
+from supcore.training.removed_methods import protect_checkpoint
+from supcore.training.trainable import check_adapters, check_precision
+from supcore.training.trainer import Row, train_stereo
 from supcore.utils.cache.compute_once import lock_job
 from supcore.utils.files import check_output, remove_leftovers
 from supcore.utils.files.scratch import scratch_folder
@@ -74,14 +70,15 @@ def defend(
     pairs: Sequence[Any] | Dataset[Any],
     *,
     read: Callable[[Any], Sequence[Any]] | None = None,
+    method: str | None = None,
     thorough: bool = False,
-    from_scratch: bool = False,
     steps: int | None = None,
     batch: int | None = None,
     crop_size: tuple[int, int] | None = None,
     learning_rate: float | None = None,
     epsilons: Sequence[float] | None = None,
     clean_share: float | None = None,
+    original_share: float | None = None,
     held_out: int | None = None,
     seed: int = 0,
     checkpoint: str | Path | None = None,
@@ -89,36 +86,38 @@ def defend(
     log: Log | None = None,
     on_trained: Callable[[dict[str, Any]], object] | None = None,
 ) -> DefenseResult:
-    """Train the fallback and the arbiter of a guarded network in place, and return its errors before and after.
+    """Fine-tune a network in place to make it more robust to SUPs, and return its errors before and after.
 
-    They are trained on random cameras, against long attacks. Where the pairs have no ground truth, the main network
-    labels them. The errors are measured on held-out pairs, with new attacks at epsilon 0.02. ``supcore defend --help``
-    lists the defaults of the settings. The training modes, the ``requires_grad`` flags and the global random number
-    generators are the same afterwards. A caller's autocast is suspended.
+    Ground truth is optional. The errors are measured on held-out pairs, with new attacks at epsilon 0.02. Settings that
+    are None receive defaults that suit the size of the network; ``supcore defend --help`` lists them. The training
+    modes and ``requires_grad`` flags of the network, and the global random number generators, are the same afterwards.
+    Frozen parameters are not trained, unless all parameters are frozen. A caller's autocast is suspended.
 
     If an error on clean or dim pairs rises too much, or if the network begins to guess disparities, the new weights are
     blended with the original weights until they pass the check.
-    After any error or interruption, the guard has its original weights.
+    After any error or interruption, the network has its original weights.
 
     Args:
-        network: a network that :func:`~supcore.guard` returns. Only ``network.fallback``, which contains the arbiter,
-            is changed.
+        network: the network, which is trained on its device. For a module that :func:`~supcore.from_module` wraps, the
+            module's own parameters change, so its ``state_dict()`` contains the result. Of a network that
+            :func:`~supcore.guard` returns, only ``network.fallback`` is trained, with labels from the main network.
         pairs: a list or a dataset, as for :func:`~supcore.make_sup`. Provide at least two dozen varied scenes.
         read: maps each item to ``(left, right)`` or ``(left, right, disparity)``, if the items have another form.
+        method: ``alternating``, which is the only method; see :class:`~supcore.training.AlternatingFinetuning`.
         thorough: train for four times as many steps.
-        from_scratch: start from random weights, so that the terms of the included weights do not apply.
         steps: the number of training steps.
         batch: the number of crops per step.
         crop_size: (h, w) of the random crops in pixels. The default is widened for large disparities.
         learning_rate: the peak learning rate.
         epsilons: the bounds of the perturbations during training, for images in [0, 1].
         clean_share: the fraction of crops that are not perturbed, in [0, 1).
+        original_share: the least fraction of the original weights in the result, in [0, 1).
         held_out: the number of pairs, taken from the end, that are only used to measure the errors. The default is a
             fifth of the pairs, at least 1 and at most 10. With 0, the errors are measured on training pairs.
         seed: the seed of the crops, the perturbations and the attacks.
         checkpoint: a file from which an interrupted call resumes, also if only the check was unfinished. Only one call
             can use it at a time, and it is deleted at the end.
-        rejected: the file that receives the trained weights if no blend passes the check. By default, it is next to
+        rejected: the file that receives the fine-tuned weights if no blend passes the check. By default, it is next to
             ``checkpoint``, or else in ``TMPDIR``. An existing file is not replaced; the name gets a number instead.
         log: called with lines about the settings and the progress. By default, they go to the logger ``supcore`` at the
             level INFO, and the warnings of the result at the level WARNING. A terminal also shows a progress bar.
@@ -130,17 +129,16 @@ def defend(
         result to see all of them, and read ``result.original_share`` and ``result.warnings``.
 
     Raises:
-        SupError: a pair or an argument is invalid, the network has no guard, no blend passes the check, or the
+        SupError: a pair or an argument is invalid, the network cannot be trained, no blend passes the check, or the
             checkpoint is in use or belongs to a removed method.
     """
+    check_method(method, checkpoint)
     check_network(network)
-    if not isinstance(network, GuardedNetwork):
-        raise InputError(f"{network_name(network)}: defend trains a guard; pass supcore.guard(network). {FOR_ITSELF}")
-    if checkpoint is not None and not is_without_arbiter(unfinished_job(checkpoint)):
-        protect_checkpoint(checkpoint)
+    trained = trained_part(network)
+    _check_trainable(trained)
     crop_size, held_out, seed = to_builtin((crop_size, held_out, seed))
     given: dict[str, Any] = {"steps": steps, "batch": batch, "learning_rate": learning_rate, "epsilons": epsilons}
-    given["clean_share"] = clean_share
+    given |= {"clean_share": clean_share, "original_share": original_share}
     given = {name: to_builtin(value) for name, value in given.items() if value is not None}
     _check_numbers(given, crop_size)
     say = log or logger.info
@@ -148,52 +146,40 @@ def defend(
     if rejected is None and checkpoint is not None:
         rejected = f"{checkpoint}.rejected.safetensors"
 
-    with ExitStack() as stack:
-        checkpoint = stack.enter_context(reserved(checkpoint))
-        earlier = stack.enter_context(earlier_run(network, checkpoint, from_scratch))
-        trained = network.fallback
-        if trained._folded_entries:
-            raise folded_error(trained, "be trained")
-        stack.enter_context(evaluation_mode(network))
-        stack.enter_context(borrowed(trained, derived_seed(seed, "defend")))
-        check_precision(trained)
-        if from_scratch:
-            trained.load_state_dict(build_network("fallback", **asdict(trained.options)).state_dict())
-            record_origin(trained, WeightsOrigin())
+    # `evaluation_mode` undoes all changes of a module that has its own `train()`, so it must not cover a trained one.
+    guard_mode = nullcontext() if trained is network else evaluation_mode(network)
+    with reserved(checkpoint) as checkpoint, guard_mode, borrowed(trained, derived_seed(seed, "defend")):
+        check_precision(trained, (torch.float16, torch.bfloat16))
 
         # Split the pairs, and complete the settings.
         dataset = given_pairs(pairs, read, seed=seed)
         held_out = _held_out_count(held_out, len(dataset))
         training, checked, size = _split(dataset, held_out)
-        settings = replace(guard_settings(from_scratch, thorough), **given)
-        if earlier:
-            earlier.check(training, seed)
-            say(f"{checkpoint}: resuming from step {earlier.steps} of a fallback that now has an arbiter")
-            settings = replace(settings, steps=max(1, settings.steps - earlier.steps))
-            checkpoint = earlier.continuation
-        check_range(network, training)
-        judge_matcher(network, checked)
-        doubt_repetition(network, *checked[0].views(network.device))
-        large = _large_disparity(network.main, training)
-        _widen_search(network, size[1], large)
-        options = _training_options(settings, crop_size or _crop_size(network, size, large), seed)
+        parameter_count = sum(parameter.numel() for parameter in trained.parameters())
+        settings = replace(default_settings(parameter_count, thorough), **given)
+        _check_inputs(network, training, checked, _crop_size(trained, size, 0))
+        large = _large_disparity(unguarded(network), training)
+        if isinstance(network, GuardedNetwork):
+            _widen_search(network, size[1], large)
+        options = _training_options(trained, settings, crop_size or _crop_size(trained, size, large), seed)
         used = evenly_spaced(range(len(training)), MOST_PAIRS)
         _describe(settings, options, len(used), thorough, say)
 
-        # Train the guard, and record what its weights have seen.
-        check = DefenseCheck(network, training, checked, size, settings.steps, seed, may_blend=not from_scratch)
-        header = origin_header(trained, 0.0) | tuning_header_of(trained, training, used)
-        _train(network, training, options, settings, checkpoint, say)
+        # Train the network, and record what its weights have seen.
+        efforts = check_efforts(network, size, len(checked), settings.steps)
+        check = DefenseCheck(network, training, checked, size, efforts, seed)
+        header = origin_header(trained, 0.0) | tuning_header_of(trained, training, used) | {"defense": METHOD}
+        _train(network, training, options, _extension(network, settings, seed, say), checkpoint, efforts, say)
 
         # Choose the blend on clean images, so that the long attack is spent only on weights that are kept.
         try:
-            share = check.choose_blend(header, rejected)
+            share = check.choose_blend(settings.original_share, header, rejected)
         except RejectedError:
             checkpoint.unlink(missing_ok=True)
             raise
-        if check.reasons:
+        if check.failed:
             reason = check.reasons[max(check.reasons)]
-            say(f"Blending with {share:.0%} of the original weights, because less raises {reason}")
+            say(f"Using {option_text('original_share', share)}, because less raises {reason}")
         if on_trained:
             on_trained(header)
 
@@ -207,8 +193,23 @@ def defend(
 
 
 # ---- the arguments ---------------------------------------------------------------------------------------------------
+def check_method(method: str | None, checkpoint: str | Path | None) -> None:
+    """Refuse another method than ``alternating``, whether the user has selected it or an unfinished run has used it."""
+    if checkpoint is not None:
+        protect_checkpoint(checkpoint)
+    if method not in (None, METHOD):
+        raise InputError(f"{option_text('method')} must be {METHOD}, got {method!r}; remove the option")
+
+
+def _check_trainable(network: StereoNetwork) -> None:
+    if network._folded_entries:
+        raise folded_error(network, "be trained")
+    if not list(network.parameters()):
+        raise SupError(f"{network_name(network)}: has no weights to train; guard it, and defend the guarded network")
+
+
 def _check_numbers(given: dict[str, Any], crop_size: object) -> None:
-    """Validate the settings that the training does not validate under the same name."""
+    """Validate the settings that the training extension does not validate under the same name."""
     for name in ("steps", "batch"):
         if not isinstance(given.get(name, 1), int) or given.get(name, 1) < 1:
             raise InputError(f"{name} must be a positive integer, got {given[name]!r}")
@@ -258,38 +259,63 @@ def _large_disparity(network: StereoNetwork, training: StereoDataset) -> float:
 def _widen_search(network: GuardedNetwork, width: int, large: float) -> None:
     """Give the fallback a range that covers the ``large`` disparities in images of this width. Its file stores it."""
     searched = max(network.search_range(width), RANGE_PER_DISPARITY * large)
-    network.fallback.options = replace(network.fallback.options, max_disparity=8 * math.ceil(searched / 8))
+    network.fallback.options = FallbackOptions(8 * math.ceil(searched / 8))
 
 
 def _crop_size(network: StereoNetwork, image_size: tuple[int, int], large: float) -> tuple[int, int]:
-    """Return the default crop size (h, w), limited to ``image_size``, or whole pairs if the network needs them.
+    """Return the first of the default crop sizes (h, w) that the network accepts, limited to ``image_size``.
 
     The crops are widened until they contain the matches of half of the pixels with a ``large`` disparity, in pixels.
     """
-    if network.fixed_image_size is not None:  # it would stretch a crop to that size
+    least_width = 64 * math.ceil(2 * large / 64)
+    sizes = []
+    for height, width in CROP_SIZES:
+        sizes.append((min(height, image_size[0]), min(max(width, least_width), image_size[1])))
+    # A network with a fixed size would stretch a crop to that size.
+    if network.fixed_image_size is not None:
         return image_size
-    height, width = CROP_SIZE
-    width = max(width, 64 * math.ceil(2 * large / 64))
-    size = (min(height, image_size[0]), min(width, image_size[1]))
-    gray = torch.full((1, 3, *size), 0.5, device=network.device)
-    with suppress(Exception):  # a user's code can raise any exception type
-        network.predict(gray, gray)
-        return size
+    for size in sizes:
+        gray = torch.full((1, 3, *size), 0.5, device=network.device)
+        with suppress(Exception):  # a user's code can raise any exception type
+            network.predict(gray, gray)
+            return size
     return image_size
 
 
-def _training_options(settings: Settings, crop_size: tuple[int, int], seed: int) -> TrainingOptions:
+def _training_options(
+    network: StereoNetwork, settings: Settings, crop_size: tuple[int, int], seed: int
+) -> TrainingOptions:
     is_scheduled = settings.steps >= LEAST_SCHEDULED_STEPS
     return TrainingOptions(
         steps=settings.steps,
         batch=settings.batch,
         learning_rate=settings.learning_rate if is_scheduled else Piecewise((FIRST_RATE * settings.learning_rate,)),
-        augmentation=AugmentationOptions((crop_size[0], crop_size[1])),
+        augmentation=AugmentationOptions((crop_size[0], crop_size[1]), vertical_flip=0, color=0, view_color=0),
         gradient_clip=1.0,
+        max_target=getattr(network.options, "max_disparity", None),
+        freeze_batch_norm_from=0,  # the batches are too small to estimate new statistics
         seed=seed,
         checkpoint_every=min(settings.steps, CHECKPOINT_EVERY),
         optimizer="soap" if is_scheduled else "adam",
     )
+
+
+def _extension(network: StereoNetwork, settings: Settings, seed: int, say: Log) -> AlternatingFinetuning:
+    """Build the training extension that perturbs the crops. It does not blend the weights, because the check does."""
+    every_step = isinstance(network, GuardedNetwork)
+    return AlternatingFinetuning(
+        settings.epsilons, probability=1 - settings.clean_share, seed=seed, log=say, every_step=every_step
+    )
+
+
+def _check_inputs(
+    network: StereoNetwork, training: StereoDataset, checked: StereoDataset, crop_size: tuple[int, int]
+) -> None:
+    """Report the problems that would make the training useless."""
+    check_range(network, training)
+    check_adapters(network, *window(training[0], crop_size, 0).views(network.device))
+    judge_matcher(network, checked)
+    doubt_repetition(network, *checked[0].views(network.device))
 
 
 # ---- the training ----------------------------------------------------------------------------------------------------
@@ -320,31 +346,45 @@ def _describe(settings: Settings, options: TrainingOptions, pair_count: int, tho
 
 
 def _train(
-    network: GuardedNetwork,
+    network: StereoNetwork,
     pairs: StereoDataset,
     options: TrainingOptions,
-    settings: Settings,
+    extension: AlternatingFinetuning,
     checkpoint: Path,
+    efforts: Efforts,
     say: Log,
 ) -> None:
-    """Label the pairs with the main network, and train the fallback and its arbiter around that network."""
-    main = attack_target(network.main)
-    progress = StepProgress(settings.steps, "defend", say, interval=options.checkpoint_every)
+    steps = options.length(len(pairs))
+
+    # The closing check is estimated from the pauses. A fallback has none, and trains without its main network.
+    closing_pauses = 0 if extension.every_step else efforts.pauses
+
+    def seconds_left(step: int) -> float | None:
+        return extension._time_left.seconds(step, closing_pauses)
+
+    progress = StepProgress(steps, "defend", say, interval=options.checkpoint_every, time_left=seconds_left)
+    has_estimated = False
 
     def report_step(step: int, row: Row) -> None:
-        progress(step, f"loss {row['loss']:.4f}" if step in (options.checkpoint_every, settings.steps) else "")
+        # Progress lines that include the loss are logged immediately, which shows the time left as soon as it is known.
+        nonlocal has_estimated
+        seconds = seconds_left(step)
+        is_first_estimate = not has_estimated and step < steps and seconds is not None
+        is_urgent = is_first_estimate or step in (options.checkpoint_every, steps)
+        progress(step, f"loss {row['loss']:.4f}" if is_urgent else "")
+        if is_first_estimate:
+            has_estimated = True
+            closing = "and a closing check of the usual length" if closing_pauses else "but not the closing check"
+            say(f"That time includes the attacks during the training, {closing}")
+        if step == steps and seconds:
+            say(f"The closing check takes about {tqdm.format_interval(seconds)}")
 
-    attack_steps = 0 if settings.steps < SHORT_TRAINING else settings.steps // 2
-    against = GuardOptions(tuple(settings.epsilons), 1 - settings.clean_share, attack_steps)
-    with scratch_folder() as folder:
-        train_guard(
-            network.fallback,
-            [main],
-            LabeledPairs(main, pairs, folder, uses_truth=True, log=say),
-            options,
-            against,
-            checkpoint=checkpoint,
-            identity={"pairs": pairs.identity()},
-            progress=report_step,
-            on_start=progress.begin,
-        )
+    train_stereo(
+        network,
+        pairs,
+        options,
+        checkpoint=checkpoint,
+        progress=report_step,
+        extension=extension,
+        on_start=progress.begin,
+    )

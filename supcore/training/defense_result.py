@@ -1,5 +1,6 @@
 """The errors that the closing check of :func:`supcore.defend` reports, and the table that shows them."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 ROWS = {
@@ -38,8 +39,11 @@ class DefenseResult:
     """The result of :func:`supcore.defend`. ``print`` shows the errors as a table.
 
     Attributes:
+        method: the name of the fine-tuning method.
         before: the errors of the original weights.
         after: the errors of the network's new weights.
+        blends: the errors for several fractions of the original weights, including those of ``before`` and ``after``.
+        failed: the clean D1 in percent for each fraction that failed the check. These blends were not attacked.
         original_share: the fraction of the original weights in the new weights.
         reference: ``ground_truth``, or ``clean`` for the original network's predictions on the clean pairs.
         coverage: the percentage of pixels that have ground truth, or whose prediction passes a left-right check.
@@ -48,8 +52,11 @@ class DefenseResult:
         warnings: problems of the result, each with a remedy.
     """
 
+    method: str
     before: Errors
     after: Errors
+    blends: Mapping[float, Errors]
+    failed: Mapping[float, float]
     original_share: float
     reference: str
     coverage: float
@@ -69,5 +76,13 @@ class DefenseResult:
             lines.append(f"  {name:46}{before:>8}{after:>8}")
         covered = "have ground truth" if has_truth else "pass a left-right check"
         lines.append(f"D1 covers the {self.coverage:.0f} % of the pixels that {covered}.")
-        lines.append("Only the attack on the new weights is continued, so the error before may be too low.")
+
+        lines.append(f"{'D1 by fraction of original weights':48}   clean  attacked")
+        for share, clean in sorted(self.failed.items()):
+            name = f"{share:g} (fails the check)"
+            lines.append(f"  {name:46}{clean:6.1f} %{'–':>10}")
+        for share, errors in sorted(self.blends.items()):
+            name = f"{share:g} (result)" if share == self.original_share else f"{share:g}"
+            lines.append(f"  {name:46}{errors.clean:6.1f} %{errors.attacked:8.1f} %")
+        lines.append("The result has priority in the attacks, so the other attacked errors may be too low.")
         return "\n".join(lines)

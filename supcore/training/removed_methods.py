@@ -12,11 +12,6 @@ from supcore.errors import SupError
 from supcore.migrations.checkpoints import REMOVED_METHODS, is_attack
 
 LAST_RELEASE = "supcore 0.13.0"
-LAST_WITH_EVERY_STEP = "supcore 0.15.0"  # `every_step` trained a fallback without an arbiter
-FOR_ITSELF = (
-    "To fine-tune the network itself, use a recipe with `alternating` (docs/how-to/train.md), or finish an "
-    "interrupted run with supcore 0.15.0"
-)
 
 
 def unfinished_job(checkpoint: str | Path) -> dict[str, Any]:
@@ -26,11 +21,6 @@ def unfinished_job(checkpoint: str | Path) -> dict[str, Any]:
     with suppress(Exception):  # `train_stereo` reports a damaged checkpoint
         return dict(read_state(Path(checkpoint))["job"])
     return {}
-
-
-def is_without_arbiter(job: dict[str, Any]) -> bool:
-    """Return whether the job of a checkpoint has trained a guard's fallback alone."""
-    return "every_step" in job.get("alternating", ())
 
 
 def protect_checkpoint(checkpoint: str | Path, job_keys: Collection[str] = ()) -> None:
@@ -49,11 +39,6 @@ def protect_checkpoint(checkpoint: str | Path, job_keys: Collection[str] = ()) -
 
         refuse_removed_method(checkpoint)
         return
-    if is_without_arbiter(stored_job):
-        raise SupError(
-            f"{checkpoint}: is an unfinished training of a fallback without an arbiter; repeat its command with the "
-            "same pairs and seed, or move the file to start over (load_weights reads its weights)"
-        )
     for method in REMOVED_METHODS:
         if method in stored_job and method not in job_keys:
             raise SupError(

@@ -68,14 +68,17 @@ def train_stereo(
             weights are float16, SOAP has only one step, most gradients are not finite, or the training diverges.
     """
     if not hasattr(training, "identity"):
-        raise SupError(f"training: got a {type(training).__name__}; pass a supcore.data.StereoDataset")
+        raise SupError(
+            f"training: got a {type(training).__name__}; pass a supcore.data.StereoDataset, or use supcore.defend, "
+            "which accepts any list or dataset of pairs"
+        )
     labeling = unguarded(network)
     network = trained_part(network)
     if not list(network.parameters()):
         raise SupError(f"{type(network).__name__} has no weights to train; set its weights to 'untrained'")
     if not any(parameter.requires_grad for parameter in network.parameters()):
         raise SupError(f"{type(network).__name__}: all of its weights are frozen; call requires_grad_() on some")
-    check_precision(network)
+    check_precision(network, (torch.float16,))
     method = _method_of(extension)
     lack = _lack_of_truth(training, options) if method._needs_truth else None
     if lack:

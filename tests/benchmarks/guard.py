@@ -14,8 +14,6 @@
 - ``drift``: D1 on the test frames if the right camera has an offset or a roll.
 - ``state``: how well the confidence ranks wrong pixels, and how often each alarm rings, without and with faults.
 - ``stored_sups``: the same, and D1, under each SUP of the experiment `guard`.
-- ``continued``: D1 before and after 1,400 more steps from each long attack of the experiment `guard`. These steps are
-  small, move all three colors, and count only the rows that have ground truth.
 - ``aimed``: the same under SUPs that are optimized to cause a false realignment.
 - ``export``: by how much D1 of an export differs from PyTorch's, in two engines and two precisions. It needs
   envs/openvino.lock.
@@ -34,17 +32,11 @@ import torch
 from docs.extensions.stored_runs import STORED
 from supcore import StereoPerturbation, accelerate, export_guarded, guard, load_pretrained, make_sup
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack
-from supcore.attack.sup.error_ascent import change_along, smooth_errors
 from supcore.corruptions import rig
-from supcore.data import StereoDataset
-from supcore.data.indexing import index_pairs
-from supcore.data.manifest import StereoSample
 from supcore.metrics import d1_error
 from supcore.networks.guard import alignment
-from supcore.networks.guard.network import REPORTED
-from supcore.networks.passes import Passes
 from supcore.workflow.jobs.malloc_settings import keep_freed_memory
-from tests.benchmarks.clean_cases import SETS, SIZE, WINDOWS, pairs_of
+from tests.benchmarks.clean_cases import CHANGES, SETS, SIZE, WINDOWS, pairs_of
 from tests.engines import engines
 
 FOLDER = STORED / "guard"
@@ -147,8 +139,6 @@ def limits(name, network, arguments):
         "single pairs": (under_own_attacks, "KITTI"),
     }
     for case, (error, set_name) in cases.items():
-        if arguments.case not in (None, case):
-            continue
         unguarded, guarded = (error(each, set_name, arguments.data) for each in (network.main, network))
         yield {"network": name, "case": case, "unguarded": unguarded, "guarded": guarded}
 
@@ -189,7 +179,7 @@ def frames_and_pixels(network, pairs):
         with torch.no_grad():
             output = network(left, right)
         values = {"main": d1_error(output.main, truth), "guarded": d1_error(output.disparity, truth)}
-        values |= dict(zip(REPORTED, output.report(), strict=True)) | {"shift": output.misalignment.abs().max()}
+        values |= output.state._asdict() | {"shift": output.misalignment.abs().max()}
         frames.append({key: float(value) for key, value in values.items()})
         error = (output.main - truth).abs()
         maps = {
@@ -201,7 +191,14 @@ def frames_and_pixels(network, pairs):
     return pd.DataFrame(frames), pd.concat(pixels, ignore_index=True)
 
 
-def states(network, pairs):
+def usual_replaced(network, set_name, data):
+    """Return the manual's limit for the replaced fraction, from clean pairs that are not tested; NaN without any."""
+    if set_name not in CHANGES | WINDOWS:
+        return np.nan
+    return max(0.05, frames_and_pixels(network, pairs_of(set_name, data, is_test=False))[0]["replaced"].max())
+
+
+def states(network, pairs, limit):
     """Summarize frames. The three alarms are in percent of the frames."""
     frames, pixels = frames_and_pixels(network, pairs)
     is_blind = frames["evidence"] < 0.2
@@ -214,7 +211,8 @@ def states(network, pairs):
     row["largest_shift"] = frames["shift"].max()
     row["drift_alarm"] = 100 * ((frames["offset"].abs() > 0.75) | (frames["roll"].abs() > 0.2)).mean()
     row["blind_alarm"] = 100 * is_blind.mean()
-    row["attack_alarm"] = 100 * (frames["perturbed"] > 0.5).mean()
+    row["limit"] = limit
+    row["attack_alarm"] = np.nan if np.isnan(limit) else 100 * ((frames["replaced"] > limit) & ~is_blind).mean()
     return row
 
 
@@ -232,75 +230,31 @@ def state(name, network, arguments):
         "right noise": lambda left, right: (left, torch.rand_like(right)),
     }
     for set_name in ("KITTI", "dim", *WINDOWS, "ETH3D", "MiddEval3"):
+        limit = usual_replaced(network, set_name, arguments.data)
         pairs = list(pairs_of(set_name, arguments.data))
         changes = {"clean": lambda *views: views, "SUP": sup} | (of_kitti if set_name == "KITTI" else {})
         for case, change in changes.items():
-            yield {"network": name, "case": f"{set_name}, {case}"} | states(network, changed(pairs, change))
+            yield {"network": name, "case": f"{set_name}, {case}"} | states(network, changed(pairs, change), limit)
 
 
 def stored_sups(name, network, arguments):
     accelerate(network)
+    limit = usual_replaced(network, "KITTI", arguments.data)
     pairs = list(pairs_of("KITTI", arguments.data))
     for file in sorted(FOLDER.glob("run/sups/*_guarded_*/*/*/*/sup.safetensors")):
         case = f"{file.parts[-5]}, {file.parts[-2]}"
-        yield {"network": name, "case": case} | states(network, changed(pairs, StereoPerturbation.load(file)))
-
-
-def continued(name, network, arguments, steps=1400):
-    passes = Passes.of(accelerate(network.to(arguments.device)))
-    training, test = (
-        [[part.to(arguments.device) for part in pair] for pair in pairs_of("KITTI", arguments.data, is_test)]
-        for is_test in (False, True)
-    )
-    rows = torch.cat([truth > 0 for *_, truth in training]).float().mean((0, 1, 3))[:, None]
-    listed = index_pairs("pairs", arguments.data, ":", csv="attack_pairs.csv").rows
-    for pair in StereoDataset([StereoSample(**row) for row in listed if not row.get("disparity")], SIZE):
-        views = pair.views(arguments.device)
-        training.append([*views, passes.predict(*views, exact=False)])
-    columns = torch.arange(320, device=arguments.device)
-
-    def attacked(tiles, left, right):
-        changes = tiles.repeat(1, 1, 1, left.shape[3] // TILE[1])
-        return (left + changes[0]).clamp(0, 1), (right + changes[1]).clamp(0, 1)
-
-    def error(tiles):
-        return fmean(
-            float(d1_error(passes.reported(*attacked(tiles, *views)).disparity, truth)) for *views, truth in test
-        )
-
-    def loss(tiles):
-        start = TILE[1] * int(torch.randint(6, ()))
-        *views, truth = (part[..., start : start + 320] for part in training[int(torch.randint(len(training), ()))])
-        output = passes.output(*attacked(tiles, *views), exact=False)
-        errors = output.smooth_error(lambda disparity: smooth_errors(disparity, truth))
-        return (errors * rows * ((truth > 0) & (truth <= columns))).sum()
-
-    for file in sorted(FOLDER.glob(f"run/sups/{name}_guarded_tall/*/*/*/sup.safetensors")):
-        torch.manual_seed(0)
-        sup = StereoPerturbation.load(file)
-        tiles = torch.stack([sup.left, sup.right]).detach().view(2, 3, *TILE).to(arguments.device)
-        velocity = 0
-        with passes:
-            before = error(tiles)
-            for step in range(steps):
-                _, (gradient,) = passes.gradients(loss, tiles, exact=False)
-                velocity = 0.9 * velocity + gradient / (gradient.abs().mean() + 1e-30)
-                change = 0.04 * (1 - step / steps) * EPSILON * change_along(velocity)
-                tiles = (tiles + change).clamp(-EPSILON, EPSILON)
-            yield {"network": name, "case": file.parts[-2], "before": before, "after": error(tiles)}
+        yield {"network": name, "case": case} | states(network, changed(pairs, StereoPerturbation.load(file)), limit)
 
 
 def aimed_sup(pairs, rows):
-    """Optimize a tall SUP, from horizontal stripes, under which the patches match at an offset of this many rows."""
+    """Optimize a tall SUP, from horizontal stripes, under which the patches vote for an offset of this many rows."""
 
     def objective(tiles, step):
         views = [view + tile.repeat(1, 1, 10) for view, tile in zip(pairs[step % len(pairs)], tiles, strict=False)]
-        left, right = (alignment._edges(view.clamp(0, 1), (1, 3)) for view in views)
-        center, _, margin = alignment._estimate(left, right)
-        tops, corners, _ = alignment._grid(left)
-        correlations, _ = alignment._search(left, alignment._patches(right, corners[None]), tops)
-        moved, unmoved = (correlations[..., alignment.REACH + each].clamp(min=0).square() for each in (rows, 0))
-        return np.sign(rows) * center.sum() + 0.1 * margin.sum() + 10 * (moved - unmoved).mean()
+        offsets, votes, places = alignment._votes(*(alignment._edges(view.clamp(0, 1), (1, 3)) for view in views))
+        center, _ = alignment._line(offsets, votes, places)
+        agreeing = (votes * alignment._closeness((offsets - rows) / 2)).sum() / (votes.sum() + 3)
+        return np.sign(rows) * center.sum() + agreeing
 
     stripes = EPSILON * torch.sin((torch.arange(256) + torch.tensor([[0.5], [0.5 - rows]])) * torch.pi / 4).sign()
     start = 0.7 * stripes[:, None, :, None] + 0.3 * EPSILON * (2 * torch.rand(2, 3, 256, 64) - 1)
@@ -314,7 +268,7 @@ def aimed(name, network, arguments):
     for rows in (1, 2, -2):
         torch.manual_seed(0)
         attacked = changed(pairs, aimed_sup(training, rows))
-        yield {"network": name, "case": f"{rows} px"} | states(network, attacked)
+        yield {"network": name, "case": f"{rows} px"} | states(network, attacked, np.nan)
 
 
 def export(name, network, arguments):
@@ -330,7 +284,7 @@ def export(name, network, arguments):
 
 
 MEASUREMENTS = {"clean": clean, "time": timed, "limits": limits}
-MEASUREMENTS |= {each.__name__: each for each in (drift, state, stored_sups, continued, aimed, export)}
+MEASUREMENTS |= {each.__name__: each for each in (drift, state, stored_sups, aimed, export)}
 
 
 def store(row, file):
@@ -345,8 +299,6 @@ if __name__ == "__main__":
     parser.add_argument("networks", choices=PRETRAINED, nargs="+")
     parser.add_argument("--data", type=Path, default="data/real_frames")
     parser.add_argument("--sets", choices=SETS, nargs="+", default=SETS)
-    parser.add_argument("--case", help="the only case of limits")
-    parser.add_argument("--device", default="cpu", help="for continued")
     parser.add_argument("--output", type=Path, default=FOLDER)
     arguments = parser.parse_args()
     torch.set_num_threads(1)

@@ -204,15 +204,15 @@ def benchmark(device, processes):
 
 
 def defend(device, processes):
-    """A few steps do not improve a guard. They must change it, and leave it a working one."""
-    supcore(f"defend {PSMNET} --guard {PAIRS} --steps 20 --learning-rate 0.0003 -o fallback.safetensors", device)
-    original = load_file(shipped_file("resources/fallback/fallback.safetensors"))
-    trained = load_file("fallback.safetensors")
+    """A few steps do not make a network robust. They must change it, and leave it a working stereo network."""
+    supcore(f"defend {PSMNET} {PAIRS} --steps 20 --learning-rate 0.0003 -o robust.safetensors", device)
+    original = load_file(shipped_file("resources/demo_weights/psmnet.safetensors"))
+    trained = load_file("robust.safetensors")
     kernels = [name for name, tensor in original.items() if tensor.dim() > 1]
     require(any(not trained[name].equal(original[name]) for name in kernels), "the weights have not changed")
 
-    before = errors(f"{PSMNET} --guard", BUNDLED_SUP, device)
-    after = errors(f"{PSMNET} --guard fallback.safetensors", BUNDLED_SUP, device)
+    before = errors(PSMNET, BUNDLED_SUP, device)
+    after = errors("--network psmnet --weights robust.safetensors", BUNDLED_SUP, device)
     summary = (
         f"D1 from {before['none']:.1f} to {after['none']:.1f} % clean, "
         f"from {before['sup']:.1f} to {after['sup']:.1f} % under a SUP"

@@ -11,7 +11,7 @@ import torchvision
 
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, UniversalAttack
 from supcore.networks import NETWORKS, load_pretrained
-from supcore.networks.guard.arbiter import Arbiter
+from supcore.networks.guard.check import check
 from supcore.ops import deform_conv2d
 from supcore.ops.allocation import CHANNELS_LAST
 from supcore.ops.toolchain import missing_tool
@@ -167,15 +167,14 @@ def test_results_in_float64_equal_those_on_the_cpu(gpu, views, name):
             weight.data = weight.data.to(memory_format=CHANNELS_LAST.get(weight.dim(), torch.preserve_format))
 
 
-def test_the_gradients_of_the_arbiter_equal_those_on_the_cpu(gpu, scenes):
+def test_the_gradients_of_the_guards_check_equal_those_on_the_cpu(gpu, scenes):
     left, right, truth = (value.float() for value in scenes)
     noise = torch.randn(2, *truth.shape, generator=torch.Generator().manual_seed(0))
-    arbiter = Arbiter()
     results = []
     for device in ("cpu", gpu):
         maps = (left, right, truth + 2 * noise[0], truth + 0.1 * noise[1])
         inputs = [each.to(device, copy=True, memory_format=torch.channels_last).requires_grad_() for each in maps]
-        results.append(torch.autograd.grad(arbiter.to(device)(*inputs).kept.mean(), inputs))
+        results.append(torch.autograd.grad(check(*inputs).kept.mean(), inputs))
     for expected, found in zip(*results, strict=True):
         assert (found.cpu() - expected).abs().mean() < 0.01 * expected.abs().mean()
 

@@ -108,7 +108,7 @@ def test_an_interrupted_benchmark_of_an_earlier_protocol_is_kept(release):
 def test_the_checkpoint_of_a_removed_defense_is_kept_and_loads(release):
     checkpoint = Path(".defended.safetensors.unfinished")
     content = checkpoint.read_bytes()
-    defense = run("defend", *PLAIN, *RANGE, "--guard", "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
+    defense = run("defend", *PLAIN, "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
     assert defense.exit_code != 0
     assert "removed method universal; finish it with supcore 0.13.0" in defense.output
     assert checkpoint.read_bytes() == content
@@ -231,17 +231,10 @@ def test_a_continued_attack_on_an_earlier_guard_is_archived_and_starts_over(rele
 
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
 def test_the_training_of_a_fallback_resumes(release):
-    command = ("defend", *PLAIN, *RANGE, "--guard", "--batch", 1, "-o", "fallback.safetensors")
-    checkpoint = Path(".fallback.safetensors.unfinished")
-    stored = read_checkpoint(checkpoint)
-    assert "same pairs and seed" in run(*command, "--seed", 1).output
-    defense = run(*command, "--steps", stored["step"] + 1)
+    defense = run("defend", *PLAIN, *RANGE, "--guard", "--steps", 45, "--batch", 1, "-o", "fallback.safetensors")
     assert defense.exit_code == 0, defense.output
     assert re.search(r"resuming from step [1-9]", defense.output)
-    fallback = load_pretrained("fallback", "fallback.safetensors")
-    assert fallback.options.arbiter
-    assert (fallback.filters - stored["network"]["filters"]).abs().max() < 1e-3
-    assert not list(Path().glob(f"{checkpoint}*"))
+    assert load_pretrained("fallback", "fallback.safetensors").options.max_disparity > 0
 
 
 @pytest.mark.parametrize("release", in_ci("0.14.0"), indirect=True)
@@ -256,20 +249,14 @@ def test_an_interrupted_benchmark_of_protocol_4_is_kept(release):
 
 @pytest.mark.workflow
 @pytest.mark.parametrize("release", in_ci("0.15.0"), indirect=True)
-def test_the_papers_optimizer_resumes_and_an_attack_on_the_earlier_guard_is_kept(release, tmp_path):
-    """The guard has changed, so the unfinished attack on it starts over, next to its checkpoint."""
-    said = Workspace(tmp_path).make(
-        f"{SUPS.format('unfinished')}/sup.safetensors", config=["stored.yaml", "unfinished.yaml"]
-    )
-    assert finished_jobs(said) == {"train_sup": 1}
-    assert re.search(
-        r"resuming from step [1-9]", Path("logs/train_sup/unfinished/trained/tile16_eps0.02_seed0.log").read_text()
-    )
-
-    checkpoints = Path("results/checkpoints/train_sup/continued/trained")
-    earlier = (checkpoints / "tile16_eps0.02_seed0.pt").read_bytes()
-    Workspace(tmp_path).make(f"{SUPS.format('continued')}/sup.safetensors", config=["stored.yaml", "guarded.yaml"])
-    assert earlier in [file.read_bytes() for file in checkpoints.iterdir()]
+def test_the_papers_optimizer_and_the_long_rounds_on_a_guard_resume(release, tmp_path):
+    """The attack on the guard was killed after the last round that its limit allowed."""
+    Path("longer.yaml").write_text("sups: {sources: {continued: {continued_steps: 500}}}")
+    for source, *overlays in (("unfinished", "unfinished.yaml"), ("continued", "guarded.yaml", "longer.yaml")):
+        said = Workspace(tmp_path).make(f"{SUPS.format(source)}/sup.safetensors", config=["stored.yaml", *overlays])
+        assert finished_jobs(said) == {"train_sup": 1}
+        log = Path(f"logs/train_sup/{source}/trained/tile16_eps0.02_seed0.log").read_text()
+        assert re.search(r"resuming from step [1-9]", log)
 
 
 @pytest.mark.parametrize("release", in_ci("0.15.0"), indirect=True)

@@ -1,4 +1,4 @@
-"""A recipe with ``alternating`` publishes only weights whose clean error passes the closing check."""
+"""A recipe with ``alternating`` publishes only weights whose clean error passes the check of ``supcore defend``."""
 
 import pytest
 import torch

@@ -15,13 +15,13 @@ pytestmark = pytest.mark.workflow
 def test_a_guarded_network_is_attacked_named_and_recomputed_with_another_fallback(tmp_path):
     project = Project(tmp_path)
     own = project.config()["networks"]["own"]
-    fallback = {"weights": {"included": {"bundled": FALLBACK_WEIGHTS}, "adapted": {"train": "adapt"}}}
+    fallback = {"weights": {"included": {"bundled": FALLBACK_WEIGHTS}, "adapted": {"finetune": "adapt"}}}
     split = {"dataset": "mine", "split": "train"}
     tested = {"dataset": "mine", "split": "test"}
-    recipe = {"datasets": [tested], "validation": [split], "crop_size": [16, 32], "steps": 2, "batch": 1}
+    recipe = {"datasets": [tested], "validation": split, "crop_size": [16, 32], "steps": 2, "batch": 1}
     recipe |= {"start": {"network": "fallback", "weights": "included"}, "learning_rate": 0.01}
-    recipe |= {"guard": {"networks": [{"network": "own", "weights": "mine"}]}}
-    project.more = {"networks": {"own": own, "fallback": fallback}, "training": {"adapt": recipe}}
+    recipe |= {"teacher": {"network": "own", "weights": "mine"}, "alternating": {"attacks": 0}}
+    project.more = {"networks": {"own": own, "fallback": fallback}, "finetuning": {"adapt": recipe}}
     project.more["sups"] = project.config()["sups"] | {"sources": {"own": {}}}
     project.more["evaluation"] = {"datasets": {"mine": {"split": "test", "weights": ["mine"], "networks": ["own"]}}}
     project.make("results/weights/fallback/adapted.safetensors")

@@ -84,7 +84,6 @@ RECIPES = {
     "features": (TEACHER, TEACHER | {"weights": "other"}, True),
     "feature_rate": (0, 0.1, True),
     "offset_rate": (1, 2, True),
-    "guard": ({"networks": [TEACHER]}, {"networks": [TEACHER | {"weights": "other"}]}, True),
 }
 # Keys that only a fine-tuning has, in the same way.
 FINETUNINGS = {

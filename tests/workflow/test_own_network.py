@@ -108,7 +108,7 @@ def test_an_own_network_is_trained_and_fine_tuned_against_its_sup(run):
     assert trained.keys() == tuned.keys()
     assert any(not trained[name].equal(tuned[name]) for name in trained)
     assert read_tensors(run.folder / TUNED)[1]["seen_pairs"]
-    command = training_command(str(run.folder / TUNED))
+    command = training_command(torch.nn.Identity(), str(run.folder / TUNED))
     assert command.startswith(f"snakemake --cores all {TUNED} --configfile ")
 
 

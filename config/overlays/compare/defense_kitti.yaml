@@ -1,4 +1,5 @@
-# AnyNet, fine-tuned three times with the method `alternating`, and attacked. The recipe uses no ground truth.
+# AnyNet, fine-tuned three times with the method of `supcore defend`, and attacked. The recipe contains the
+# defaults of the command, and uses no ground truth.
 #   snakemake --cores all --config experiment=defense_kitti
 
 mode: corrected

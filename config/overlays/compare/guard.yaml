@@ -1,5 +1,5 @@
 # Four pretrained networks with a guard, on the test frames of the experiment `compare`. All face the SUPs of three
-# long attacks on the guarded AnyNet, and of one on the guarded ResNet-18 2D.
+# long attacks on the guarded AnyNet.
 # The experiment `worst` has the other three networks without a guard.
 #   snakemake --cores all --config experiment=guard
 
@@ -44,9 +44,9 @@ sups:
       sizes: [tall64]
       training: {dataset: attack_pairs, split: train}
       steps: null
+      continued_steps: 19000  # the default ends seed 0 one round earlier
       seeds: [0, 1, 2]
-    # The arbiter has never seen this network.
-    nvresnet2d_guarded_tall: {<<: *long, network: nvresnet2d_guarded, continued_steps: 3500, seeds: [0]}
-    # These are not stored.
+    # These are not stored. Each seed takes from half an hour to several hours on a CPU.
     # rtstereonet_guarded_tall: {<<: *long, network: rtstereonet_guarded}
+    # nvresnet2d_guarded_tall: {<<: *long, network: nvresnet2d_guarded}
     # psmnet_guarded_tall: {<<: *long, network: psmnet_guarded}

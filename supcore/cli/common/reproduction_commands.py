@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
@@ -14,6 +14,8 @@ from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.data.encodings import range_text
 from supcore.errors import SupError
 from supcore.migrations.checkpoints import REMOVED_METHODS
+from supcore.networks.spec.origin_and_options import origin_of
+from supcore.training.defaults import METHOD
 from supcore.utils.files import read_json, sha256
 
 if TYPE_CHECKING:
@@ -58,15 +60,33 @@ def add_commands(row: BenchmarkResult, network: str, weights: str | None, proofs
         proof["command"] = shlex.join(["supcore", "evaluate", *words, *_as_given("cache"), *measured])
 
 
-def training_command(weights: str | None) -> str | None:
-    """Return the workflow's command that produced a weights file; None if its metadata file contains none."""
+def training_command(network: Any, weights: str | None) -> str | None:
+    """Return the command that produced a weights file, from its header or its metadata file.
+
+    Returns None if neither contains a command, or if the weights come from a method that the command no longer runs.
+    """
+    from supcore.networks.guard.network import unguarded
+
     if not weights or not Path(weights).is_file():
         return None
+    origin = origin_of(unguarded(network))
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, SupError):  # the metadata is untrusted
-        command = _workflow_command(weights)
-        if command.isprintable() and command.startswith("snakemake "):
+        if origin.command is None:
+            command = _workflow_command(weights)
+        elif origin.defense == METHOD or "--finished" in shlex.split(origin.command):  # a blend needs no training
+            command = f"{_with_method(origin.command)} -o {shlex.quote(weights)}"
+        else:
+            return None
+        if command.isprintable() and command.startswith(("supcore defend ", "snakemake ")):
             return shlex.join(shlex.split(command))  # quote each word, so that a shell cannot run a second command
     return None
+
+
+def _with_method(command: str) -> str:
+    """Add ``--method`` to a training command, so that it runs the same method whatever a release's default is."""
+    if {"--method", "--finished"}.isdisjoint(shlex.split(command)):
+        return f"{command} --method {METHOD}"
+    return command
 
 
 def _workflow_command(weights: str) -> str:
@@ -89,7 +109,7 @@ def command_without_output() -> str:
 
 
 def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
-    """Return the benchmark command that tests the guard from ``supcore defend`` on unseen pairs.
+    """Return the benchmark command that compares the weights before and after ``supcore defend`` on unseen pairs.
 
     For a dataset with a default training split, the benchmark uses the dataset's other frames. Otherwise, the command
     contains placeholders such as ``OTHER_LEFT`` or ``OTHER_FRAMES`` for the user to fill in.
@@ -99,7 +119,7 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
     given = click.get_current_context().params
     words = [
         *_as_given("network", "weights"),
-        "--guard",
+        "--guard" if given["guard"] else "--weights",
         tuned,
         *_as_given("options", "key", "as_published", "device"),
     ]

@@ -16,7 +16,6 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks.base import StereoNetwork, StereoOutput
-from supcore.networks.guard.arbiter import Arbiter
 from supcore.networks.layers.regression import expected_disparity
 from supcore.networks.layers.warping import sample_at_disparity
 from supcore.networks.options import FallbackOptions
@@ -24,7 +23,6 @@ from supcore.networks.options import FallbackOptions
 LEVEL = 8  # px; the disparity step of the cost volume, and the side of its cells
 MOST_LEVELS = 48  # for a larger range, the images are shrunk, which limits the time and memory per pixel
 GROUPS = 4  # the number of channel groups that are correlated separately
-BLOCK = 96  # the cells of a row that one matrix product correlates, which limits its unused results
 SLOPE = 0.1  # of the leaky ReLUs
 SHARPNESS = 4.0  # scales the logits, so that a short training suffices for sharp distributions
 OFFSETS = (-3.0, 0.0, 3.0)  # px; the refinement compares the views at these distances from the coarse disparity
@@ -60,16 +58,14 @@ class VolumeLayer(nn.Module):
 class Hourglass(nn.Module):
     """Aggregates matching costs at 1/8, 1/16 and 1/32 of the image size."""
 
-    def __init__(self, guide_channels: int, wide: bool) -> None:
+    def __init__(self, guide_channels: int) -> None:
         super().__init__()
-        middle, coarse = (32, 48) if wide else (16, 32)
         self.fine = VolumeLayer(2 * GROUPS, 16)
-        self.to_middle = VolumeLayer(16, middle, stride=2)
-        self.to_coarse = VolumeLayer(middle, coarse, stride=2)
-        self.coarse = nn.ModuleList([VolumeLayer(coarse, coarse), VolumeLayer(coarse, coarse, dilation=2)])
-        self.from_coarse = nn.Conv2d(coarse, middle, 1)
-        self.middle = VolumeLayer(middle, middle)
-        self.from_middle = nn.Conv2d(middle, 16, 1) if wide else nn.Identity()
+        self.to_middle = VolumeLayer(16, 16, stride=2)
+        self.to_coarse = VolumeLayer(16, 32, stride=2)
+        self.coarse = nn.ModuleList([VolumeLayer(32, 32), VolumeLayer(32, 32, dilation=2)])
+        self.from_coarse = nn.Conv2d(32, 16, 1)
+        self.middle = VolumeLayer(16, 16)
         self.gates = nn.Conv2d(guide_channels, 16, 3, padding=1)
         self.logits = nn.Conv2d(16, 1, 1, bias=False)
 
@@ -84,16 +80,12 @@ class Hourglass(nn.Module):
             coarse = coarse + layer(coarse, levels)
         middle = middle + _doubled(self.from_coarse(coarse))
         middle = middle + self.middle(middle, levels)
-        fine = F.leaky_relu(fine + _doubled(self.from_middle(middle)), SLOPE, inplace=True)
+        fine = F.leaky_relu(fine + _doubled(middle), SLOPE, inplace=True)
         return SHARPNESS * self.logits(fine).reshape(-1, levels, *fine.shape[2:])
 
 
 class Fallback(StereoNetwork):
-    """Correlation at 1/8 of the image size, an hourglass, and one refinement at 1/4.
-
-    Attributes:
-        arbiter: the guard's arbiter, if the option of this name is set. It is trained and stored with the fallback.
-    """
+    """Correlation at 1/8 of the image size, an hourglass, and one refinement at 1/4."""
 
     family = "volume"
     year = 2027
@@ -106,26 +98,20 @@ class Fallback(StereoNetwork):
     def __init__(self, options: FallbackOptions) -> None:
         super().__init__()
         self.options = options
-        hidden, refining = (64, 32) if options.wide else (32, 16)
         self.filters = nn.Parameter(torch.randn(16, 1, 6, 6) / 6)
         self.quarter = _layer(16, 16)
         # These features keep every column, so that the views can be compared at steps of 4 px.
         self.eighth = nn.Sequential(
-            nn.Conv2d(16, hidden, (4, 5), (2, 1), (1, 2)),
+            nn.Conv2d(16, 32, (4, 5), (2, 1), (1, 2)),
             nn.LeakyReLU(SLOPE, True),
-            nn.Conv2d(hidden, 32, 3, padding=(1, 2), dilation=(1, 2)),
+            nn.Conv2d(32, 32, 3, padding=(1, 2), dilation=(1, 2)),
         )
-        self.hourglass = Hourglass(32, options.wide)
+        self.hourglass = Hourglass(32)
         self.descriptors = nn.Conv2d(16, 8, 3, padding=1)
         self.neighbor_weights = nn.Conv2d(16, 9, 3, padding=1)
         self.refinement = nn.Sequential(
-            _layer(16 + 8 * len(OFFSETS) + 1, refining, 1),
-            _layer(refining, refining),
-            _layer(refining, refining),
-            nn.Conv2d(refining, 1, 3, padding=1),
+            _layer(16 + 8 * len(OFFSETS) + 1, 16, 1), _layer(16, 16), _layer(16, 16), nn.Conv2d(16, 1, 3, padding=1)
         )
-        if options.arbiter:
-            self.arbiter = Arbiter()
 
     def estimate(
         self, left: Tensor, right: Tensor, *, finest_only: bool, max_disparity: int | None = None, **options: Any
@@ -199,24 +185,20 @@ def correlations(of_left: Tensor, of_right: Tensor, levels: int) -> Tensor:
         (N·levels)×8×h×w values in (-1, 1), in channels-last format. The channels of level k are those of all groups at
         the disparities 8k and 8k + 4 px. They are 0 where the match lies outside the image.
     """
-    left = _shortened(of_left).transpose(3, 4)
-    right = F.pad(_shortened(of_right), (2 * levels - 1, 0))
-    bands = []
-    for start in range(0, int(left.shape[3]), BLOCK):
-        cells = left[:, :, :, start : start + BLOCK]
-        count = int(cells.shape[3])
-        columns = 2 * (count + levels) - 2
-        products = cells @ right[..., 2 * start : 2 * start + columns]
-        # Lengthening the rows by two moves the matches of each cell to the beginning of its row.
-        bands.append(F.pad(products.flatten(3), (0, 2 * count)).unflatten(3, (count, columns + 2))[..., : 2 * levels])
-    band = torch.cat(bands, dim=3).flip(4).unflatten(4, (levels, 2))
-    return band.permute(0, 4, 1, 3, 2, 5).flatten(4).flatten(0, 1).permute(0, 3, 1, 2)
+    width = of_left.shape[3]
+    left = _shortened(of_left).repeat_interleave(2, dim=4)
+    # Each cell of the right view gets its own column, followed by the column 4 px to its left.
+    right = F.pad(_shortened(of_right), (0, 0, 2 * levels - 1, -1)).unflatten(3, (-1, 2))
+    right = torch.stack((right[:, :, :, :, 1], right[:, :, :, :, 0]), dim=5).flatten(4)
+    # One level at a time stays in the cache, unlike a matrix product of whole rows.
+    products = [(left * right[:, :, :, start : start + width]).sum(dim=1) for start in reversed(range(levels))]
+    return torch.stack(products, dim=1).flatten(0, 1).permute(0, 3, 1, 2)
 
 
 def _shortened(features: Tensor) -> Tensor:
-    """Split N×C×h×w features into N×h×G×(C/G)×w vectors that are shorter than 1. Faint features stay faint."""
-    groups = features.unflatten(1, (GROUPS, -1)).permute(0, 3, 1, 2, 4).contiguous()
-    return groups * (groups.square().sum(dim=3, keepdim=True) + 1).rsqrt()
+    """Split N×C×h×w features into N×(C/G)×h×w×G vectors that are shorter than 1. Faint features stay faint."""
+    groups = features.unflatten(1, (GROUPS, -1)).permute(0, 2, 3, 4, 1).contiguous()
+    return groups * (groups.square().sum(dim=1, keepdim=True) + 1).rsqrt()
 
 
 def _doubled(maps: Tensor) -> Tensor:

@@ -1,6 +1,5 @@
 """Guard a network with the included fallback, or with one that was adapted to other pairs."""
 
-from dataclasses import replace
 from numbers import Integral
 from pathlib import Path
 
@@ -23,19 +22,18 @@ def guard(
 ) -> GuardedNetwork:
     """Protect a network against SUPs without training it.
 
-    The result removes a vertical offset and a roll between the views. A trained arbiter then chooses, at each pixel,
-    between the network's disparity and that of a small robust network, the fallback. ``network`` must have its weights.
-    It is shared with the result, and is not changed.
+    The result removes a vertical offset and a roll between the views. Where the views contradict the network's
+    disparities in a whole region, it uses those of a small robust network, the fallback. ``network`` must have its
+    weights. It is shared with the result, and is not changed.
 
     Args:
         network: any network. If it is guarded already, the new guard replaces the old one.
-        fallback: a weights file that ``supcore defend --guard`` has written, which contains a fallback and its
-            arbiter. By default, the included ones are used, whose weights are for non-commercial use only. A file
-            without an arbiter receives the included one.
+        fallback: a weights file that ``supcore defend --guard`` has written. By default, the included fallback is used,
+            whose weights are for non-commercial use only.
         max_disparity: the range that the fallback searches, in pixels. The default is the network's own
             ``max_disparity``, or else a quarter of the image width. It is at least the range that the fallback was
-            trained with, which is 192 px for the included one. Larger disparities are kept if the views support them,
-            but are not protected.
+            trained with, which is 128 px for the included one. Larger disparities are replaced only if the views
+            match better under those of the fallback.
 
     Examples:
         >>> import torch
@@ -76,15 +74,4 @@ def _fallback(given: str | Path | None, main: StereoNetwork) -> StereoNetwork:
     origin = origin_of(fallback)
     if not origin.terms and any(pair in (origin.seen_pairs or ()) for pair in read_header(included)["seen_pairs"]):
         record_origin(fallback, origin, terms=FALLBACK_TERMS)
-    if not fallback.options.arbiter:
-        _add_included_arbiter(fallback, main)
     return fallback
-
-
-def _add_included_arbiter(fallback: StereoNetwork, main: StereoNetwork) -> None:
-    """Complete a fallback that was stored without an arbiter. It then has the terms and the pairs of both."""
-    included = _fallback(None, main)
-    fallback.arbiter = included.arbiter
-    fallback.options = replace(fallback.options, arbiter=True)
-    seen_pairs = list(dict.fromkeys([*(origin_of(fallback).seen_pairs or ()), *(origin_of(included).seen_pairs or ())]))
-    record_origin(fallback, origin_of(fallback), seen_pairs=seen_pairs, terms=FALLBACK_TERMS)

@@ -19,7 +19,7 @@ from supcore.errors import SupError, sanitized
 from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.guard import VERSION
 from supcore.networks.guard.alignment import raised
-from supcore.networks.guard.network import REPORTED, GuardedNetwork
+from supcore.networks.guard.network import GuardedNetwork, GuardState
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import check_onnx_packages
 from supcore.networks.spec.architecture import Architecture
@@ -34,8 +34,7 @@ if TYPE_CHECKING:
 INPUTS = ("left", "right")
 # The difference from PyTorch that counts as wrong in each output, in its unit.
 TOLERANCES = {"disparity": 0.5, "confidence": 0.1, "offset": 0.1, "roll": 0.05, "replaced": 0.02, "evidence": 0.02}
-TOLERANCES["perturbed"] = 0.05
-MOST_WRONG = 0.005  # the fraction of wrong values, since rounding can tip a decision of the arbiter
+MOST_WRONG = 0.005  # the fraction of wrong values, since rounding can tip a decision of the check
 OPSET = 18  # the oldest that PyTorch's exporter writes, which most engines support
 _DOMAIN = "supcore"  # of the node that stands for the graph of a guarded ONNX file
 
@@ -44,8 +43,7 @@ def export_guarded(network: GuardedNetwork, pair: Sequence[Tensor], path: str | 
     """Write a guarded network to one ONNX file, after comparing the file with PyTorch.
 
     The file's inputs ``left`` and ``right`` are 1×3×H×W RGB images in [0, 1]. Its outputs are the 1×1×H×W maps
-    ``disparity`` and ``confidence``, the state (``offset``, ``roll``, ``replaced`` and ``evidence``), and
-    ``perturbed``.
+    ``disparity`` and ``confidence``, and the state: ``offset``, ``roll``, ``replaced`` and ``evidence``.
 
     Args:
         network: the result of :func:`~supcore.guard`, on the CPU. Its main network may be an ONNX file.
@@ -132,7 +130,7 @@ class _Outputs(nn.Module):
     def forward(self, left: Tensor, right: Tensor) -> tuple[Tensor, ...]:
         """Return the outputs in the order of ``TOLERANCES``."""
         output = self.network._output(left, right)
-        return output.disparity, output.confidence, *output.report()
+        return output.disparity, output.confidence, *output.state
 
 
 class _StandIn:
@@ -178,7 +176,7 @@ def _model(network: GuardedNetwork, left: Tensor, right: Tensor) -> ModelProto:
     with _silenced():
         names: dict[str, Any] = {
             "input_names": INPUTS,
-            "output_names": ["disparity", "confidence", *REPORTED],
+            "output_names": ["disparity", "confidence", *GuardState._fields],
         }
         program = torch.onnx.export(_Outputs(network), (left, right), opset_version=opset, verbose=False, **names)
     assert program is not None

@@ -1,4 +1,4 @@
-"""A network that consists of a main network, a fallback, and the arbiter that chooses between them."""
+"""A network that consists of a main network, a fallback, and the check that chooses between them."""
 
 import math
 from collections.abc import Callable
@@ -7,16 +7,17 @@ from typing import Any, NamedTuple
 
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.guard import VERSION
 from supcore.networks.guard.alignment import misalignment, raised, slope_of
+from supcore.networks.guard.check import check
+from supcore.networks.guard.margins import soft_step
 from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 from supcore.utils.runtime.resume import network_identity
 
 RANGE_OF_WIDTH = 0.25  # the disparity range of a main network that declares none, as a fraction of the width
-LEAST_EVIDENCE = 0.2  # with less, a camera is blind or the rig is beyond the realignment, so the drift is unknown
 
 
 class GuardState(NamedTuple):
@@ -24,8 +25,7 @@ class GuardState(NamedTuple):
 
     Attributes:
         offset: how far the right view was too low at its center, in pixels; 0 if the views were not realigned.
-            It is NaN, for unknown, if ``evidence`` is below 0.2.
-        roll: how far the right view was turned counterclockwise, in degrees; 0 or NaN like ``offset``.
+        roll: how far the right view was turned counterclockwise, in degrees; 0 if the views were not realigned.
         replaced: the fraction of pixels whose disparity is that of the fallback.
         evidence: the fraction of pixels at which the views match under the disparity of either network.
 
@@ -42,9 +42,6 @@ class GuardState(NamedTuple):
     evidence: Tensor
 
 
-REPORTED = (*GuardState._fields, "perturbed")
-
-
 @dataclass(frozen=True, kw_only=True)
 class GuardedOutput(StereoOutput):
     """The output of a guarded network. All maps are N×1×H×W.
@@ -54,9 +51,8 @@ class GuardedOutput(StereoOutput):
         fallback: the fallback's disparity, in pixels.
         confidence: how likely ``main`` is right, in [0, 1].
         confirmation: positive where the pixel is :attr:`confirmed`.
-        margin: in (-1, 1); positive where ``disparity`` is that of the main network, and negative elsewhere.
+        margin: positive where ``disparity`` is that of the main network, and negative where it is the fallback's.
         evidence: positive where the views match under the disparity of either network.
-        alarm: the log-odds that the pair is :attr:`perturbed`, which are the same at all of its pixels.
         misalignment: the vertical offset that was removed from the right view, in pixels.
 
     Examples:
@@ -72,18 +68,12 @@ class GuardedOutput(StereoOutput):
     margin: Tensor
     confidence: Tensor
     evidence: Tensor
-    alarm: Tensor
     misalignment: Tensor
 
     @property
     def confirmed(self) -> Tensor:
         """A boolean map of the pixels where ``main`` is kept, makes the views match, and has a confidence above 0.5."""
         return self.confirmation > 0
-
-    @property
-    def perturbed(self) -> Tensor:
-        """How likely a perturbation was added to each pair, as N values in [0, 1]. Above 0.5, this is an alarm."""
-        return self.alarm.detach()[:, 0, 0, 0].sigmoid()
 
     @property
     def state(self) -> GuardState:
@@ -93,16 +83,11 @@ class GuardedOutput(StereoOutput):
         roll = 0 - slope_of(rows).flatten().atan() * (180 / math.pi)
         # One axis at a time, because the sum of a whole map would overflow in float16.
         replaced, evidence = torch.cat([self.margin <= 0, self.evidence > 0], dim=1).float().mean(3).mean(2).unbind(1)
-        offset, roll = (torch.where(evidence < LEAST_EVIDENCE, math.nan, each) for each in (offset, roll))
         return GuardState(offset, roll, replaced, evidence)
 
-    def report(self) -> tuple[Tensor, ...]:
-        """Return the N values of each name in ``REPORTED``, which evaluations and exports contain."""
-        return *self.state, self.perturbed
-
     def smooth_error(self, error_of: Callable[[Tensor], Tensor]) -> Tensor:
-        """Blend the errors of the two networks, so that both networks and the arbiter receive a gradient."""
-        return torch.lerp(error_of(self.fallback), error_of(self.main), (1 + self.margin) / 2)
+        """Blend the errors of the two networks, so that both networks and the check receive a gradient."""
+        return torch.lerp(error_of(self.fallback), error_of(self.main), soft_step(self.margin))
 
 
 def _of_main(name: str) -> Any:
@@ -122,7 +107,7 @@ class GuardedNetwork(StereoNetwork):
 
     Attributes:
         main: the network that is guarded. It is shared with the caller, not copied.
-        fallback: the robust network whose disparities replace wrong ones.
+        fallback: the robust network whose disparities replace those that fail the check.
         max_disparity: the fallback's search range in pixels; None selects it by :meth:`search_range`.
     """
 
@@ -145,7 +130,7 @@ class GuardedNetwork(StereoNetwork):
         self.encoder_stages = [f"main.{stage}" for stage in main.encoder_stages]
 
     # These attributes of the main network can change. Without its gradients, the guard has none either: those of the
-    # fallback alone would overstate the robustness. The fallback and the arbiter always compute in float32.
+    # fallback alone would overstate the robustness. The fallback and the check always compute in float32.
     options = _of_main("options")
     precision = _of_main("precision")
     target_only = _of_main("target_only")
@@ -153,11 +138,6 @@ class GuardedNetwork(StereoNetwork):
     def __setstate__(self, state: dict[str, Any]) -> None:
         super().__setstate__(state)
         self._foreign = self.main._foreign
-
-    @property
-    def arbiter(self) -> nn.Module:
-        """The network that chooses between the two disparities. Its weights are part of the fallback's."""
-        return self.fallback.get_submodule("arbiter")
 
     def search_range(self, width: int) -> int:
         """Return the range of disparities, in pixels, that the fallback searches in images of this width."""
@@ -196,11 +176,13 @@ class GuardedNetwork(StereoNetwork):
             main = self.main.predict(left, right, **options)
 
         with full_precision(left):
-            fallback = self.fallback(left, right, max_disparity=self.search_range(width)).disparity
-            is_valid, main = with_valid_disparities(main, fallback)
-            verdict = self.arbiter(left.float(), right.float(), main, fallback)
-            # Unlike those of a sigmoid, the tails of this function keep a gradient for attacks.
-            margin = torch.where(is_valid, F.softsign(verdict.kept), -1.0)
+            search_range = self.search_range(width)
+            fallback = self.fallback(left, right, max_disparity=search_range).disparity
+            # A pixel without a valid disparity, such as a "no match" marker, always receives that of the fallback.
+            is_valid = (main >= -1) & (main < width)
+            main = torch.where(is_valid, main, fallback)
+            verdict = check(left.float(), right.float(), main, fallback, search_range)
+            margin = torch.where(is_valid, verdict.kept, -1.0)
 
             # A roll also moves each row sideways, which has added a constant to its disparities.
             from_center = torch.arange(height, device=left.device)[:, None] - (height - 1) / 2
@@ -211,16 +193,15 @@ class GuardedNetwork(StereoNetwork):
             torch.where(margin > 0, main, fallback),
             main=main,
             fallback=fallback,
-            confirmation=torch.minimum(margin, torch.minimum(verdict.right, verdict.evidence)),
+            confirmation=torch.where(is_valid, verdict.confirmed, -1.0),
             margin=margin,
-            confidence=torch.where(is_valid, verdict.right.sigmoid(), 0.0),
+            confidence=torch.where(is_valid, verdict.confidence, 0.0),
             evidence=verdict.evidence,
-            alarm=verdict.perturbed.expand_as(main),
             misalignment=rows.expand_as(main),
         )
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Return the smooth L1 error, in the form whose gradient reaches both networks and the arbiter."""
+        """Return the smooth L1 error, in the form whose gradient reaches both networks and the check."""
         is_known = target > 0
         known = torch.where(is_known, target, 0)
         errors = output.smooth_error(lambda disparity: F.smooth_l1_loss(disparity, known, reduction="none"))
@@ -242,12 +223,6 @@ class GuardedNetwork(StereoNetwork):
         # Each of the two networks resizes and pads the images in its own way.
         self._check_pair(left, right)
         return self.estimate(left, right, **options)
-
-
-def with_valid_disparities(main: Tensor, fallback: Tensor) -> tuple[Tensor, Tensor]:
-    """Return where N×1×H×W disparities are numbers within ±W px, and the map with the fallback's values elsewhere."""
-    is_valid = main.abs() < main.shape[3]
-    return is_valid, torch.where(is_valid, main, fallback)
 
 
 def unguarded(network: StereoNetwork) -> StereoNetwork:

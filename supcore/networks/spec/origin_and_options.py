@@ -24,10 +24,11 @@ class WeightsOrigin:
         seen_pairs: hashes of the stereo pairs that the weights were fine-tuned on.
         original_hash: hash of the weights before fine-tuning.
         original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
-        failed_share: the highest such fraction with which the clean error failed the closing check.
-        defense: the method with which the weights were last fine-tuned.
+        failed_share: the highest such fraction with which the clean error failed the check of ``supcore defend``.
+        defense: the method of ``supcore defend`` with which the weights were last fine-tuned.
         terms: the terms of use of the weights, which also apply to weights that are derived from them.
         shipped: whether the file contains defended weights that ship with supcore.
+        command: the command that wrote the file.
     """
 
     architecture: str | None = None
@@ -40,6 +41,7 @@ class WeightsOrigin:
     defense: str | None = None
     terms: str | None = None
     shipped: bool = False
+    command: str | None = None
 
     @classmethod
     def from_header(cls, header: Mapping[str, Any]) -> WeightsOrigin:
@@ -65,6 +67,7 @@ _TYPES: dict[str, Any] = {
     "failed_share": int | float,
     "defense": str,
     "terms": str,
+    "command": str,
 }
 
 

@@ -143,9 +143,11 @@ def repeating_command(row: BenchmarkResult) -> str:
 
 
 def retraining_command(row: BenchmarkResult) -> str:
-    """Return a row's ``made_by``; empty for ``supcore defend``, which no longer fine-tunes a network."""
+    """Return a row's ``made_by``; empty if it names no method, because the default method differs between releases."""
     command = row.get("made_by", "")
-    return "" if command.startswith("supcore defend ") else command
+    if command.startswith("supcore defend ") and " --method " not in command and " --finished " not in command:
+        return ""
+    return command
 
 
 def has_own_weights(row: BenchmarkResult) -> bool:

@@ -31,7 +31,7 @@ _PARAGRAPH = (
 )
 _SEEN = {"trained": "yes", "taught": "by its teacher", "unknown": "unknown"}
 _GUARDS = {
-    True: "guard; its fallback and arbiter were trained on KITTI and Middlebury, for non-commercial use only",
+    True: "guard; its fallback was trained on KITTI and Middlebury, and is for non-commercial use only",
     False: "guard with a fallback of its own",
 }
 _MISSING = "not recorded"

@@ -7,40 +7,45 @@ from typing import Any, ClassVar
 
 import numpy as np
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.stripe.scene_search import WIDE_SEARCHES, scene_candidates
 from supcore.attack.stripe.screening_search import repeating
+from supcore.attack.sup.starts import EITHER
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork, StereoOutput
-from supcore.networks.passes import frozen
+from supcore.networks.passes import Passes, frozen
 from supcore.training.attacks import attack_target, tall_sup, window
-from supcore.training.cameras import Sensor
-from supcore.training.defaults import ATTACK_STEPS, EPSILONS, STRIPE_EFFORT, attack_count
+from supcore.training.defaults import ATTACK_STEPS, FOR_SMALL, STRIPE_EFFORT, attack_count
 from supcore.training.distributed import Shard
 from supcore.training.finetuning.base import Finetuning
 from supcore.training.finetuning.loss import logarithmic_loss, wrong_shares
-from supcore.training.finetuning.pool import Choice, Pool
+from supcore.training.finetuning.pool import Choice, Pool, cut_out
+from supcore.training.finetuning.running_attack import SIDES, RunningAttack
 from supcore.training.finetuning.shifted_crops import moved_crop
 from supcore.training.options import TrainingOptions
-from supcore.training.pair_chances import chances_of
 from supcore.training.pseudo_labels import LabeledPairs, check_crop_width
+from supcore.training.time_left import TimeLeft
 from supcore.training.validation import validate
 from supcore.utils.files.scratch import scratch_folder
-from supcore.utils.runtime.seeding import derived_seed, numpy_generator, torch_generator
+from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 
 TILTED_SHARE = 0.5  # the fraction of crops whose right view is shifted by an amount that changes from row to row
 MOST_SLOPE = 0.12  # the largest change of that shift, in pixels per row
 DIMMED_SHARE = 0.3  # the fraction of crops whose contrast is reduced, so that the network also sees faint texture
 LEAST_CONTRAST = 0.5
-SENSOR_SHARE = 0.75  # with `sensors`, the fraction of crops that a random sensor records
 TILE_WIDTHS = (64, 48, 64, 96, 64, 80, 64)  # px, for successive attacks; the periods in a tile divide its width
 ATTACKED_PAIRS = 16  # the number of pairs in one attack, including `SELECTING_PAIRS`
 SELECTING_PAIRS = 4  # the number of pairs on which an attack selects its strongest initialization
+RUNNING_SHARE = (
+    0.8  # with `every_step`, the fraction of perturbed crops that receive running tiles instead of the pool's
+)
+THUMBNAIL = (8, 20)  # px; the size at which pairs are compared to find similar ones
 
 
 @dataclass
@@ -66,22 +71,22 @@ class AlternatingFinetuning(Finetuning):
         original_share: the fraction of the original weights in the result, in [0, 1). Higher values reduce the clean
             error but increase the worst-case error. It does not affect the training steps, so an interrupted run can
             resume with a different value.
-        sensors: whether most crops are recorded by the sensors of the guard's random cameras, which include dim light,
-            noise and smooth surfaces. Otherwise, only the contrast of some crops is reduced.
+        every_step: whether to attack each crop before its training step, instead of pausing. This is how a guard's
+            fallback is trained. ``attacks`` then defaults to 0.
     """
 
     extra_block: ClassVar[bool] = False
     _needs_truth: ClassVar[bool] = False
 
-    epsilons: Sequence[float] = EPSILONS
-    probability: float = 0.85
+    epsilons: Sequence[float] = FOR_SMALL.epsilons
+    probability: float = 1 - FOR_SMALL.clean_share
     attacks: int | None = None
     ground_truth: bool = True
     validation: StereoDataset | None = None
     seed: int = 0
     log: Callable[[str], object] | None = field(default=None, repr=False, compare=False)
     original_share: float = 0.0
-    sensors: bool = False
+    every_step: bool = False
     selection: Selection = field(default="last", init=False)
 
     def __post_init__(self) -> None:
@@ -97,8 +102,8 @@ class AlternatingFinetuning(Finetuning):
     def identity(self) -> dict[str, Any]:
         """Return the settings that affect the training steps, for the checkpoint's fingerprint."""
         settings = {name: getattr(self, name) for name in ("probability", "attacks", "ground_truth", "seed")}
-        if self.sensors:  # the checkpoints of earlier releases lack this key
-            settings["sensors"] = True
+        if self.every_step:  # the checkpoints of earlier releases lack this key
+            settings["every_step"] = True
         return {"alternating": {"epsilons": list(self.epsilons), **settings}}
 
     def assess(self, network: StereoNetwork) -> dict[str, float]:
@@ -115,7 +120,7 @@ class AlternatingFinetuning(Finetuning):
         labeling = attack_target(network)
         with scratch_folder() as folder:
             self._pairs = LabeledPairs(labeling, pairs, folder, uses_truth=self.ground_truth, log=self.log)
-            self._chances = chances_of(self._pairs)
+            self._chances = _chances_of(self._pairs)
             yield self._pairs
 
     def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Sequence[Tensor]:
@@ -127,11 +132,7 @@ class AlternatingFinetuning(Finetuning):
             pair = pairs[int(generator.choice(len(pairs), p=self._chances))]
             slope = generator.uniform(-MOST_SLOPE, MOST_SLOPE) if generator.random() < TILTED_SHARE else 0.0
             crop = moved_crop(pair, upright, generator, slope)
-            if self.sensors and generator.random() < SENSOR_SHARE:
-                noise = torch_generator(options.seed, "sensor", step, place)
-                left, right = Sensor.drawn(generator).record(torch.stack((crop.left, crop.right)), noise)
-                crop = crop._replace(left=left, right=right)
-            elif not self.sensors and generator.random() < DIMMED_SHARE:
+            if generator.random() < DIMMED_SHARE:
                 contrast = generator.uniform(LEAST_CONTRAST, 1)
                 black = generator.uniform(0, 1 - contrast)
                 crop = crop._replace(left=black + contrast * crop.left, right=black + contrast * crop.right)
@@ -152,18 +153,29 @@ class AlternatingFinetuning(Finetuning):
         check_crop_width(self._pairs, self._crop_size[1])
         self._batch_size = options.batch
         self._steps = options.length(len(self._pairs))
-        count = min(attack_count(self._steps) if self.attacks is None else self.attacks, self._steps)
+        default_count = 0 if self.every_step else attack_count(self._steps)
+        count = min(default_count if self.attacks is None else self.attacks, self._steps)
         self._pauses = [self._steps * number // (count + 1) for number in range(1, count + 1)]
+        self._time_left = TimeLeft(self._steps, self._pauses)
         self._pool = Pool(None if state is None else state["pool"])
         self._profile: Tensor | None = None if state is None else state["profile"]
+        self._running = None
+        if self.every_step:
+            self._running = RunningAttack(self._pairs[0].left.shape[1], self.seed, state and state["running"])
 
     def _state(self) -> dict[str, Any]:
-        return {"pool": self._pool.state(), "profile": self._profile}
+        return {
+            "pool": self._pool.state(),
+            "profile": self._profile,
+            "running": self._running and self._running.state(),
+        }
 
     def _before_step(self, network: StereoNetwork, step: int, details: Sequence[Tensor]) -> None:
         self._rows, self._moves = details
+        self._time_left.begin_step(step)
         if step in self._pauses:
-            self._attack(attack_target(network), self._pauses.index(step))
+            with self._time_left.pause():
+                self._attack(attack_target(network), self._pauses.index(step))
 
     def _attack(self, network: StereoNetwork, number: int) -> None:
         """Run the attacks of one pause, and add their results to the pool."""
@@ -207,21 +219,33 @@ class AlternatingFinetuning(Finetuning):
         own_places = range(self._batch_size)[Shard.current().part]
         signs = torch.zeros(len(left), 2, *left.shape[1:])
         epsilons = torch.zeros(len(left), 1, 1, 1, 1)
+        sides = [EITHER] * len(left)
         self._choices: dict[int, Choice] = {}  # the pool's perturbation of each crop, by its index in the whole batch
+        if self._running:
+            self._running.begin_step(step)
         for place in range(self._batch_size):
             generator = numpy_generator(self.seed, "perturbed crop", step, place)
             if generator.random() >= self.probability:
                 continue
-            self._choices[place] = self._pool.draw(generator)
+            if not self._running or generator.random() >= RUNNING_SHARE:
+                self._choices[place] = self._pool.draw(generator)
             if place not in own_places:
                 continue
             index = own_places.index(place)
             rows, moves = self._rows[index], self._moves[index]
-            profile = self._profile_of(index, truth[index, 0].cpu(), generator)
-            signs[index] = self._pool.signs(self._choices[place], rows, moves, profile, left.shape[3], generator)
+            if place in self._choices:
+                profile = self._profile_of(index, truth[index, 0].cpu(), generator)
+                signs[index] = self._pool.signs(self._choices[place], rows, moves, profile, left.shape[3], generator)
+            elif self._running:
+                number = (step * self._batch_size + place) % len(SIDES)
+                signs[index] = cut_out(self._running.tiles[number], rows, torch.arange(left.shape[3]), moves)
+                sides[index] = SIDES[number]
             epsilons[index] = float(generator.choice(self.epsilons))
 
         views = torch.stack((left, right), dim=1)
+        if self._running:
+            self._passes = Passes.of(network)  # keeps its CUDA graphs for the next step
+            signs = self._running.climb(self._passes, views, signs, epsilons, truth, sides)
         left, right = (views + (epsilons * signs).to(views.device)).clamp(0, 1).unbind(1)
         return left.contiguous(), right.contiguous()
 
@@ -230,3 +254,15 @@ class AlternatingFinetuning(Finetuning):
         if self._profile is not None and generator.random() < 0.5:
             return self._profile[self._rows[index] % len(self._profile)] + self._moves[index]
         return torch.where(label > 0, label, torch.nan).nanmedian(dim=1).values.nan_to_num(0)
+
+
+def _chances_of(pairs: StereoDataset) -> np.ndarray:
+    """Return the probability of drawing each pair, which is inversely proportional to the number of similar pairs."""
+    thumbnails = []
+    for index in range(len(pairs)):
+        thumbnails.append(F.adaptive_avg_pool2d(pairs[index].left.float(), THUMBNAIL).flatten())
+    stacked = torch.stack(thumbnails).double()
+    distances = torch.cdist(stacked, stacked)
+    radius = (distances.median() / 2).clamp(min=1)
+    chances = 1 / torch.exp(-((distances / radius) ** 2)).sum(dim=1)
+    return (chances / chances.sum()).numpy()

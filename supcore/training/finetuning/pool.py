@@ -132,10 +132,10 @@ def _sup_signs(tiles: Tensor, rows: Tensor, moves: Tensor, width: int, generator
         first_column = STRIDE * math.floor(first_column / STRIDE)
     if generator.random() < 0.5:
         rows = rows + int(generator.integers(-MOST_ROWS_MOVED, MOST_ROWS_MOVED + 1))
-    return int(generator.choice((-1, 1))) * _cut_out(tiles.float(), rows, first_column + torch.arange(width), moves)
+    return int(generator.choice((-1, 1))) * cut_out(tiles.float(), rows, first_column + torch.arange(width), moves)
 
 
-def _cut_out(tiles: Tensor, rows: Tensor, columns: Tensor, moves: Tensor) -> Tensor:
+def cut_out(tiles: Tensor, rows: Tensor, columns: Tensor, moves: Tensor) -> Tensor:
     """Return h rows and w columns of repeated 2×3×H×W tiles. Each row of the right tile is shifted by its move (px)."""
     _, _, tile_height, tile_width = tiles.shape
     left, right = tiles[:, :, rows % tile_height]

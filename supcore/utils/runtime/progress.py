@@ -5,6 +5,8 @@ from collections.abc import Callable
 
 from tqdm import tqdm
 
+_BAR_WITHOUT_ESTIMATE = "{l_bar}{bar}| {n_fmt}/{total_fmt} [{elapsed}{postfix}]"
+
 
 class Pace:
     """Limit the frequency of log lines, and measure the rate of progress.
@@ -50,6 +52,8 @@ class StepProgress:
         unit: the name of a step in messages.
         is_fresh: whether the job is known to start at step 0. Otherwise, a first call that reports more than
             ``interval`` steps means that the job has resumed.
+        time_left: for steps of unequal length, maps the number of finished steps to the seconds left, or to None while
+            they are unknown. The lines then show this estimate, and the bar shows none.
     """
 
     def __init__(
@@ -63,13 +67,16 @@ class StepProgress:
         clock: Callable[[], float] = time.monotonic,
         unit: str = "step",
         is_fresh: bool = False,
+        time_left: Callable[[int], float | None] | None = None,
     ) -> None:
+        self._time_left = time_left
         self._is_fresh = is_fresh
         self._total = total
         self._unit = unit
         self._log = log
         self._interval = interval
-        self._bar = tqdm(total=total, desc=description, unit=unit, disable=None)
+        bar_format = _BAR_WITHOUT_ESTIMATE if time_left else None
+        self._bar = tqdm(total=total, desc=description, unit=unit, disable=None, bar_format=bar_format)
         self._pace = Pace(seconds, clock)
         self._clock = clock
         self._earlier_steps = 0  # steps completed before an interruption; set by the first call
@@ -123,8 +130,8 @@ class StepProgress:
         if rate is None:
             return f"{self._unit} {step} of {self._total}"
         speed = f"{rate:.2f} {self._unit}s/s" if rate >= 1 else f"{1 / rate:.1f} s/{self._unit}"
-        seconds = (self._total - step) / rate
-        if step == self._total:
+        seconds = self._time_left(step) if self._time_left else (self._total - step) / rate
+        if step == self._total or seconds is None:
             return f"{self._unit} {step} of {self._total} ({speed})"
         return f"{self._unit} {step} of {self._total} ({speed}, {tqdm.format_interval(seconds)} left)"
 

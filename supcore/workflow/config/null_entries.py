@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.plan.recipes import SECTIONS, guarded_networks, origins
+from supcore.plan.recipes import SECTIONS, origins
 from supcore.plan.sup_sources import EACH_NETWORK, WAYS, named_sources, source_networks, way_of
 
 _LOG = logging.getLogger(__name__)
@@ -212,8 +212,6 @@ def _needs_removed(recipe: Mapping[str, Any], removed: Removed) -> bool:
     if any(split["dataset"] in removed.datasets for split in recipe["datasets"]):
         return True
     if any(recipe.get(key, {}).get("network") in removed.networks for key in ("start", "teacher", "features")):
-        return True
-    if any(main["network"] in removed.networks for main in guarded_networks(recipe)):
         return True
     return not removed.sources.isdisjoint(recipe.get("sups", {}).get("sources", []))
 

@@ -54,11 +54,7 @@ _KINDS = [
     ),
     Weights("user's weights", readers=_readers(weights="weights"), source="content", repeats=True),
     Weights("converted weights", readers=_readers(weights="weights"), repeats=True),
-    Weights(
-        "training",
-        readers=_readers("training validation", "weights start teacher features guarded"),
-        uncounted=_IMAGES,
-    ),
+    Weights("training", readers=_readers("training validation", "weights start teacher features"), uncounted=_IMAGES),
     Sup("optimized SUP", readers=_readers(_MANIFESTS, "weights"), uncounted=_IMAGES),
     Sup("fixed SUP", repeats=True),
     StereoKind("predictions", **_MEASURED),

@@ -6,17 +6,14 @@ from typing import Any
 import pandas as pd
 import torch
 
-from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.data.dataset import StereoDataset
 from supcore.data.file_hashes import Known, known_contents
 from supcore.data.manifest import read_manifest
 from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.layers.deformed import deform
-from supcore.networks.spec.origin_and_options import origin_of, record_origin
 from supcore.training import TrainingOptions, train_stereo
 from supcore.training.distillation import Distillation, copy_features
 from supcore.training.finetuning import Finetuning
-from supcore.training.guard.training import GuardOptions, train_guard
 from supcore.training.trainable import freeze_all_but
 from supcore.training.trainer import Row
 from supcore.utils.files import atomic_path
@@ -24,7 +21,7 @@ from supcore.utils.runtime.device import seed_everything
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.job import Job, job_identity
-from supcore.workflow.jobs.networks import load_network, new_network, trainable_network
+from supcore.workflow.jobs.networks import new_network, trainable_network
 from supcore.workflow.jobs.teacher import taught_pairs
 
 
@@ -47,7 +44,7 @@ def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
         network = trainable_network(snakemake.params.network, snakemake.input.start, device)
     else:
         network = new_network(snakemake.params.network, device)
-        if "teacher" in snakemake.params.training and "guard" not in snakemake.params.training:
+        if "teacher" in snakemake.params.training:
             Distillation().initialize(network)
     if "features" in snakemake.params.training:
         source = trainable_network(snakemake.params.training["features"]["built"], snakemake.input.features, device)
@@ -91,24 +88,20 @@ def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finet
         """Log the loss, and the validation metrics if this step has any."""
         note = f"loss {row['loss']:.4f}"
         for name, value in row.items():
-            if name.startswith(("d1", "epe", "main", "fallback", "alarm")):
+            if name.startswith(("d1", "epe")):
                 note += f", {name} {value:.3f}"
         progress(step, note)
 
-    common: dict[str, Any] = {"checkpoint": params.checkpoint, "identity": job_identity(snakemake)}
-    common |= {"progress": report, "on_start": progress.begin}
-    if "guard" not in recipe:
-        return train_stereo(network, pairs, options, extension=method, **common)
-
-    against = dict(recipe["guard"])
-    mains = []
-    for main, weights in zip(against.pop("networks"), snakemake.input.guarded, strict=True):
-        mains.append(load_network(main["built"], weights, network.device))
-    for key in against.keys() & {"epsilons", "usual_size"}:
-        against[key] = tuple(against[key])
-    history = train_guard(network, mains, pairs, options, GuardOptions(**against), **common)
-    record_origin(network, origin_of(network), **tuning_header(network, pairs.samples))
-    return history
+    return train_stereo(
+        network,
+        pairs,
+        options,
+        checkpoint=params.checkpoint,
+        identity=job_identity(snakemake),
+        progress=report,
+        extension=method,
+        on_start=progress.begin,
+    )
 
 
 def store(snakemake: Any, network: StereoNetwork, history: list[Row], header: Mapping[str, Any] | None = None) -> None:

@@ -151,7 +151,7 @@ class CostEstimate:
             steps = recipe["epochs"] * math.ceil(pairs / recipe["batch"])
             crops = recipe["epochs"] * pairs  # the last batch of an epoch may be incomplete
         size = recipe.get("crop_size") or recipe.get("image_size") or self.plan.config["image_size"]
-        if "guard" in recipe:  # each step also attacks its crops
+        if recipe.get("alternating", {}).get("every_step"):
             crops *= 2
         elif "alternating" in recipe:
             # The attacks use windows that are as wide as the crops, and as tall as the images. A prediction

@@ -7,11 +7,7 @@ import pandas as pd
 import pytest
 
 from supcore.benchmark import attacks, pool
-from supcore.data import StereoSample
-from supcore.evaluation.pair_hashes import pair_hash
-from supcore.networks import save_weights
 from supcore.utils.files.package_files import SHIPPED
-from tests.toy_network import build_toy
 from tests.unit.benchmark.test_screening import KEY, Locked
 from tests.unit.cli.command import HELD_OUT, PAIRS, STREETS, TOY, run, supcore
 
@@ -96,11 +92,10 @@ def test_incomplete_options_for_own_pairs_are_refused(options, message):
 def test_a_row_has_commands_that_repeat_and_confirm_it_and_knows_the_pairs_of_its_weights(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     common = (*TOY, *PAIRS, "--disparity", STREETS / "disparity", "--image-size", "32x64", "--despite-doubts")
-    seen = pair_hash(StereoSample(STREETS / "left/street_2.png", STREETS / "right/street_2.png"))
-    save_weights(build_toy(), "my weights.safetensors", {"seen_pairs": [seen]})
+    supcore("defend", *common, "--steps", 1, "-o", "my weights.safetensors")
     done = run(*BENCHMARK, *common, "--weights", "my weights.safetensors", "--seed", 1, "--seed=2", "-o", "a b/1.json")
     assert "--seed is given 2 times; using the last value, 2" in done.stderr
-    assert "fine-tuned on 1 of the test pairs" in done.stdout
+    assert "fine-tuned on 1 of the test pairs" in done.stdout  # the other one was held out
     row = json.loads((tmp_path / "a b/1.json").read_text())
     assert f"constant map {row['constant']:.1f}" in " ".join(done.stdout.split())
 
@@ -114,6 +109,10 @@ def test_a_row_has_commands_that_repeat_and_confirm_it_and_knows_the_pairs_of_it
         errors = pd.read_csv("errors.csv").query("source == 'sup' and reference == 'ground_truth'")
         assert errors[["d1", "bad1"]].mean().tolist() == pytest.approx([point["worst"], point["worst_bad1"]], abs=0.05)
 
+    assert shown.index(row["made_by"]) < shown.index(proof["command"])
+    (tmp_path / "my weights.safetensors").unlink()
+    supcore(*shlex.split(row["made_by"])[1:])
     supcore(*shlex.split(row["command"])[1:], "-o", "a b/2.json")
     repeated = json.loads((tmp_path / "a b/2.json").read_text())
+    assert sorted(shlex.split(repeated.pop("made_by"))) == sorted(shlex.split(row.pop("made_by")))
     assert repeated == row

@@ -4,9 +4,12 @@ import json
 
 import pandas as pd
 import pytest
+from safetensors.torch import load_file
 
+from supcore.networks.guard import FALLBACK_WEIGHTS
 from supcore.perturbation import StereoPerturbation
-from tests.unit.cli.command import DEMO, PAIR, PAIRS, STREETS, supcore
+from supcore.utils.files.package_files import shipped_file
+from tests.unit.cli.command import DEMO, PAIR, PAIRS, STREETS, refused, supcore
 
 SMALL = ("--image-size", "64x128")
 TRUTH = ("--disparity", STREETS / "disparity")
@@ -40,6 +43,20 @@ def test_a_sup_records_the_guard(tmp_path):
     supcore("attack", *DEMO, "--guard", *PAIR, *SMALL, "--steps", 2, "-o", tmp_path / "sup.safetensors")
     assert StereoPerturbation.load(tmp_path / "sup.safetensors").left.any()
     assert b"least_range" in (tmp_path / "sup.safetensors").read_bytes()
+
+
+def test_defend_writes_a_fallback_that_other_commands_accept(tmp_path):
+    file, mixed = tmp_path / "fallback.safetensors", tmp_path / "mixed.safetensors"
+    supcore("defend", *DEMO, "--guard", *PAIRS, *SMALL, "--steps", 2, "-o", file)
+    included, trained = load_file(shipped_file(FALLBACK_WEIGHTS)), load_file(file)
+    assert trained.keys() == included.keys()
+    assert not trained["filters"].equal(included["filters"])
+
+    supcore("defend", *DEMO, "--guard", "--finished", file, "--original-share", 0.5, "-o", mixed)
+    assert load_file(mixed)["filters"].allclose((trained["filters"] + included["filters"]) / 2)
+    assert "fallback was trained on" in supcore("evaluate", *DEMO, "--guard", file, *PAIRS, *TRUTH, *SMALL)
+    assert all(b"non-commercial" in each.read_bytes() for each in (file, mixed))
+    assert "none.safetensors" in refused("evaluate", *DEMO, "--guard", tmp_path / "none.safetensors", *PAIRS, *TRUTH)
 
 
 def test_a_benchmark_names_the_guard(tmp_path):

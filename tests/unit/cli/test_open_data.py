@@ -202,16 +202,6 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
 
 
 def test_a_data_set_is_enough_to_defend_a_network(cache, tmp_path):
-    command = ("defend", "--network", "psmnet", "--weights", "demo", "--guard", "--steps", 1, "--batch", 1)
-    done = run(
-        *command,
-        "-o",
-        tmp_path / "fallback.safetensors",
-        "--dataset",
-        "eth3d",
-        "--cache",
-        cache,
-        "--image-size",
-        "stored",
-    )
+    command = ("defend", "--network", "psmnet", "--weights", "demo", "--steps", 1, "-o", tmp_path / "tuned.safetensors")
+    done = run(*command, "--dataset", "eth3d", "--cache", cache, "--image-size", "stored")
     assert "1 pair, crops of 64x136" in done.stderr

@@ -17,7 +17,7 @@ TRUTH = ("--disparity", STREETS / "disparity/street_0.png")
 COMMANDS = {
     "attack": (*TOY, *PAIR, "--steps", 1),
     "evaluate": (*TOY, *PAIR, "--sup", "{sup}"),
-    "defend": (*TOY, "--guard", *PAIR, *TRUTH, "--steps", 1, "--batch", 1, "--crop-size", "64x64"),
+    "defend": (*TOY, *PAIR, *TRUTH, "--steps", 1, "--crop-size", "64x64"),
     "show": ("{sup}",),
     "export-card": ("{sup}",),
     "leaderboard": ("{table}",),

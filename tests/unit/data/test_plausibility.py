@@ -153,7 +153,7 @@ def test_commands_stop_before_any_number(found, tmp_path):
     found()
     np.save(tmp_path / "truth.npy", 16 * read_disparity(tmp_path / "truth.npy"))
     pairs = ("--left", tmp_path / "left.png", "--right", tmp_path / "right.png", "--disparity", tmp_path / "truth.npy")
-    for command in (("evaluate",), ("benchmark",), ("defend", "--guard", "-o", tmp_path / "robust.safetensors")):
+    for command in (("evaluate",), ("benchmark",), ("defend", "-o", tmp_path / "robust.safetensors")):
         assert "divided by 16" in refused(*command, *DEMO, *pairs)
 
 

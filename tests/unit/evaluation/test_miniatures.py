@@ -36,7 +36,7 @@ def test_a_name_has_the_deformable_convolutions_that_the_network_has(name, optio
 SETTINGS = {"max_disparity", "align_corners", "iterations", "training_iterations", "recompute", "extra_padding_block"}
 SETTINGS |= {"patch_match_iterations", "identity_smoothing", "noise_seed", "redraw", "slow_fast", "disparity_factor"}
 SETTINGS |= {"post_crp_sampler", "temperature", "window", "semi_global", "small_penalty", "large_penalty"}
-SETTINGS |= {"detach_flow", "arbiter"}
+SETTINGS |= {"detach_flow"}
 
 
 def other_value(value):

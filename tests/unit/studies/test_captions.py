@@ -158,7 +158,7 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
             "networks: {psmnet: {weights: {own: {untrained: true}}}}\nsups: {weights: [own, used]}",
             "| other than those attacked |",
         ),
-        (GUARDED % "true", "guard; its fallback and arbiter were trained on KITTI"),
+        (GUARDED % "true", "guard; its fallback was trained on KITTI"),
     ],
 )
 def test_the_protocol_follows_the_configuration(printed, overlay, words):

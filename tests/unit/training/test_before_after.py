@@ -6,6 +6,7 @@ import torch
 from supcore.data.given_pairs import given_pairs
 from supcore.networks import StereoNetwork
 from supcore.training.before_after import DefenseCheck, RejectedError
+from supcore.training.check_budget import check_efforts
 
 SIZE = (64, 128)
 DISPARITY = 6
@@ -46,7 +47,7 @@ def check_of(fault, harm):
     truth[:, :16] = 0
     pairs = given_pairs([(left, left.roll(-DISPARITY, 2), truth)])
     network = Matcher(fault).eval()
-    check = DefenseCheck(network, pairs, pairs, SIZE, steps=1000, seed=0)
+    check = DefenseCheck(network, pairs, pairs, SIZE, check_efforts(network, SIZE, 1, 1000), seed=0)
     network.harm.data.fill_(harm)
     return check
 
@@ -62,13 +63,13 @@ def check_of(fault, harm):
 )
 def test_every_measurement_decides_the_blend(tmp_path, fault, reason):
     check = check_of(fault, harm=0.7)
-    assert check.choose_blend({}, None) == 0.5
-    assert list(check.reasons) == [0.0, 0.25]
+    assert check.choose_blend(0.0, {}, None) == 0.5
+    assert check.failed == {0.0: 0.0, 0.25: 0.0}, "the clean error alone would have passed"
     assert reason in check.reasons[0.0]
 
     with pytest.raises(RejectedError, match=reason):
-        check_of(fault, harm=2.0).choose_blend({}, tmp_path / "rejected.safetensors")
+        check_of(fault, harm=2.0).choose_blend(0.0, {}, tmp_path / "rejected.safetensors")
 
 
 def test_weights_without_a_fault_are_not_blended():
-    assert check_of("none", harm=2.0).choose_blend({}, None) == 0
+    assert check_of("none", harm=2.0).choose_blend(0.0, {}, None) == 0

@@ -37,7 +37,7 @@ def test_unchecked_labels_do_not_count_as_agreement(tmp_path):
 
 def test_crops_that_cannot_contain_the_matches_are_refused():
     with pytest.raises(SupError, match=r"disparities reach 70 px, so crops that are 64 px wide .* crop_size"):
-        defend(guard(build_toy()), with_truth(walls(160, 70)), crop_size=(32, 64), **SHORT)
+        defend(build_toy(), with_truth(walls(160, 70)), crop_size=(32, 64), **SHORT)
 
 
 def test_a_guard_s_fallback_is_trained_on_crops_and_a_range_that_fit_the_disparities():

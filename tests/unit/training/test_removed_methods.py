@@ -6,20 +6,22 @@ from dataclasses import dataclass
 import pytest
 import torch
 
-from supcore import defend, guard
+from supcore import defend, load_pretrained
 from supcore.attack.sup.optimization_state import refuse_removed_method
 from supcore.cli.common.reproduction_commands import training_command
 from supcore.data import StereoDataset, find_pairs
 from supcore.data.augmentation import AugmentationOptions
 from supcore.errors import SupError
 from supcore.networks import load_weights, save_weights
+from supcore.networks.loading.finetuning_deltas import origin_header
 from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.training.finetuning import Finetuning
 from supcore.training.removed_methods import protect_checkpoint
 from supcore.utils.files import sha256
+from supcore.utils.files.tensors import read_tensors
 from supcore.utils.runtime.resume import save_checkpoint
 from tests.toy_network import build_toy
-from tests.unit.cli.command import PAIRS, STREETS, TOY, refused
+from tests.unit.cli.command import DEMO, PAIRS, STREETS, TOY, refused, supcore
 
 OPTIONS = TrainingOptions(steps=1, batch=1, learning_rate=0.01, augmentation=AugmentationOptions((32, 64)))
 
@@ -54,10 +56,11 @@ def test_an_unfinished_checkpoint_is_kept_and_its_weights_load(method, pairs, tm
     content = checkpoint.read_bytes()
 
     message = f"unfinished run of the removed method {method}; finish it with supcore 0.13.0"
-    command = ("defend", *TOY, "--guard", *PAIRS, "-o", tmp_path / "robust.safetensors")
+    command = ("defend", *TOY, *PAIRS, "-o", tmp_path / "robust.safetensors")
     assert message in refused(*command)
+    assert message in refused(*command, "--method", method)
     with pytest.raises(SupError, match=message):
-        defend(guard(build_toy()), pairs, checkpoint=checkpoint)
+        defend(build_toy(), pairs, checkpoint=checkpoint)
     for extension in (AlternatingFinetuning(), None):  # as the workflow calls it after a change of the recipe
         with pytest.raises(SupError, match=message):
             train_stereo(build_toy(), pairs, OPTIONS, checkpoint=checkpoint, extension=extension)
@@ -71,28 +74,37 @@ def test_an_unfinished_checkpoint_is_kept_and_its_weights_load(method, pairs, tm
     assert train_stereo(build_toy(), pairs, OPTIONS, checkpoint=checkpoint, extension=Named(method))
 
 
-def test_the_unfinished_defense_of_a_network_itself_is_kept_and_its_weights_load(pairs, tmp_path):
-    checkpoint = tmp_path / ".robust.safetensors.unfinished"
-    trained = build_toy()
-    train_stereo(trained, pairs, OPTIONS, checkpoint=checkpoint, extension=AlternatingFinetuning())
-    content = checkpoint.read_bytes()
-    line = refused("defend", *TOY, *PAIRS, "-o", tmp_path / "robust.safetensors")
-    assert line.endswith("or finish an interrupted run with supcore 0.15.0")
-    assert checkpoint.read_bytes() == content
+def test_weights_of_a_removed_method_blend(tmp_path):
+    network = load_pretrained("psmnet", "demo")
+    header = origin_header(network, 0.25) | {"defense": "stripes"}
+    name, weight = next(network.named_parameters())
+    original = weight.detach().clone()
+    weight.data += 0.75
+    tuned, mixed = tmp_path / "tuned.safetensors", tmp_path / "mixed.safetensors"
+    save_weights(network, tuned, header)
+    supcore("defend", *DEMO, "--finished", tuned, "--original-share", 0.5, "-o", mixed)
+    torch.testing.assert_close(read_tensors(mixed)[0][name], original + 0.5)
+    assert "--finished" in training_command(load_pretrained("psmnet", mixed), str(mixed))
 
-    loaded = build_toy()
-    load_weights(loaded, checkpoint)
-    torch.testing.assert_close(loaded.state_dict(), trained.state_dict(), rtol=0, atol=0)
+
+@pytest.mark.parametrize("method", ["alternating", "universal", "stripes", None])  # None: before 0.13.0
+def test_a_retraining_command_is_given_only_if_it_runs_the_same_method(method, tmp_path):
+    file = tmp_path / "robust.safetensors"
+    network = build_toy()
+    save_weights(network, file, {"defense": method, "command": "supcore defend --steps 3"})
+    load_weights(network, file)
+    expected = f"supcore defend --steps 3 --method alternating -o {file}" if method == "alternating" else None
+    assert training_command(network, str(file)) == expected
 
 
 @pytest.mark.parametrize(("method", "is_given"), [("sups", True), ("universal", False), ("stripes", False)])
-def test_a_retraining_command_is_given_only_if_it_runs_the_same_method(method, is_given, tmp_path):
+def test_the_same_holds_for_weights_of_the_workflow(method, is_given, tmp_path):
     file = tmp_path / "robust.safetensors"
     save_weights(build_toy(), file)
     params = {"training": {method: {}}, "command": "snakemake robust.safetensors"}
     provenance = {"artifacts": {"weights": {"sha256": sha256(file)}}, "settings": {"params": params}}
     file.with_suffix(".json").write_text(json.dumps(provenance))
-    assert (training_command(str(file)) is not None) == is_given
+    assert (training_command(build_toy(), str(file)) is not None) == is_given
 
 
 @pytest.mark.parametrize("check", [protect_checkpoint, refuse_removed_method])

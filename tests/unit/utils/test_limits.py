@@ -2,7 +2,7 @@
 
 import pytest
 
-from supcore import defend, guard, load_pretrained, make_sup
+from supcore import defend, load_pretrained, make_sup
 from supcore.data import StereoDataset
 from supcore.errors import SupError
 from supcore.utils.files.package_files import shipped_file
@@ -14,7 +14,7 @@ from supcore.utils.validation import limits
 @pytest.mark.parametrize("setting", [{"steps": 10**12}, {"batch": 10**6}, {"crop_size": (64, 10**6)}])
 def test_a_function_refuses_a_huge_setting(function, setting, images):
     with pytest.raises(SupError, match=f"^{next(iter(setting))}: .* exceeds the limit of"):
-        function(guard(load_pretrained("psmnet", "demo")), [images, images], **setting)
+        function(load_pretrained("psmnet", "demo"), [images, images], **setting)
 
 
 def test_a_dataset_refuses_a_huge_size():

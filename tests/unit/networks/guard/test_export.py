@@ -13,7 +13,6 @@ from supcore.errors import SupError
 from supcore.metrics import d1_error
 from supcore.networks import build_network, expected_disparity
 from supcore.networks.guard.export import _insert, _refusal, _wrong_fraction
-from supcore.networks.guard.network import REPORTED
 from tests.engines import engines, onnx_runtime, openvino
 from tests.toy_network import build_toy
 from tests.unit.networks.guard.test_guard import Module, Told, drifted, street, textured
@@ -62,7 +61,7 @@ def test_every_engine_and_precision_gives_the_results_of_pytorch(guarded_file, e
             found, expected = run(left, right), guarded_file(left, right)
             assert (d1_error(found.pop("disparity"), truth) - d1_error(expected.disparity, truth)).abs() < 0.5
             assert (found.pop("confidence") - expected.confidence).abs().mean() < 0.01
-            torch.testing.assert_close(found, dict(zip(REPORTED, expected.report(), strict=True)), rtol=0, atol=0.03)
+            torch.testing.assert_close(found, expected.state._asdict(), rtol=0, atol=0.03)
             states.append(found)
         assert states[0]["offset"] > 1.5
         assert states[1]["replaced"] > 0.5

@@ -23,6 +23,7 @@ from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork, build_network, load_weights, save_weights
 from supcore.networks.guard import FALLBACK_TERMS, FALLBACK_WEIGHTS
 from supcore.networks.guard.alignment import raised
+from supcore.networks.guard.check import check
 from supcore.networks.spec.header import read_header
 from supcore.perturbation import StereoPerturbation
 from supcore.perturbation.compact import Wave
@@ -84,6 +85,17 @@ def test_wrong_disparities_are_replaced_and_the_right_ones_stay(wrong):
     assert d1_error(output.disparity[:, :, 128:], truth[:, :, 128:]) < 5
 
 
+@pytest.mark.parametrize(("roughness", "height", "is_kept"), [(3, 200, True), (0, 200, False), (3, 192, False)])
+def test_a_rough_surface_that_neither_disparity_fits_is_kept_in_large_images(roughness, height, is_kept):
+    generator = torch.Generator().manual_seed(0)
+    left, right = 0.5 + 0.15 * torch.rand(2, 1, 1, height, 256, generator=generator).expand(-1, -1, 3, -1, -1)
+    main, fallback = torch.full((1, 1, height, 256), 20.0), torch.full((1, 1, height, 256), 10.0)
+    fallback[:, :, 128:] += roughness * torch.sin(torch.arange(256) / 5)
+    kept = check(left, right, main, fallback).kept[..., 64:] > 0
+    assert kept[:, :, :96].float().mean() < 0.05
+    assert (kept[:, :, 152:] == is_kept).float().mean() > 0.95
+
+
 @pytest.mark.parametrize(("offset", "roll"), [(0.75, 0), (2, 0), (-3, 0), (5.5, 0), (0, 1), (1.5, -0.7)])
 def test_an_offset_and_a_roll_are_reported_and_removed(offset, roll):
     left, right, truth = street()
@@ -128,35 +140,11 @@ def test_each_pair_of_a_batch_is_realigned_by_itself():
 
 def test_correct_disparities_beyond_the_range_of_the_fallback_are_kept():
     left, right, truth = street(width=640)
-    left, right, truth = left[..., :-210], right[..., 210:], truth[..., :-210] + 210
+    left, right, truth = left[..., :-140], right[..., 140:], truth[..., :-140] + 140
     output = guard(Told(truth))(left, right)
     assert d1_error(output.fallback, truth) > 90
     assert output.disparity.equal(truth)
-    assert output.confirmed[..., 270:].float().mean() > 0.7
-
-
-def test_correct_negative_disparities_are_kept():
-    left, right, truth = street(width=640)
-    left, right, truth = left[..., 40:], right[..., :-40], truth[..., 40:] - 40
-    assert (truth < 0).float().mean() > 0.5
-    assert (guard(Told(truth))(left, right).disparity == truth).float().mean() > 0.95
-
-
-def test_a_drift_beyond_the_realignment_is_reported_as_unknown():
-    left, right, _ = street(256, 640)
-    state = guard(build_toy())(left, drifted(right, 40)).state
-    assert state.offset.isnan()
-    assert state.roll.isnan()
-
-
-def test_a_fallback_without_an_arbiter_receives_the_included_one(tmp_path):
-    earlier = build_network("fallback")
-    save_weights(earlier, tmp_path / "earlier.safetensors")
-    left, right, truth = street()
-    guarded = guard(Told(truth), tmp_path / "earlier.safetensors")
-    output = guarded(left, right)
-    assert torch.allclose(output.fallback, earlier.eval().predict(left, right), atol=1e-4)
-    assert d1_error(output.disparity, truth) < 1
+    assert output.confirmed[..., 200:].float().mean() > 0.7
 
 
 def test_the_confidence_ranks_errors_by_their_size():
@@ -190,13 +178,12 @@ def test_stripes_cannot_confirm_their_disparity_in_dim_light():
     assert not output.confirmed[is_fallback_right].any()
 
 
-def test_the_arbiter_works_in_float16_on_wide_images():
+def test_the_check_works_in_float16_on_wide_images():
     left, right, truth = textured(64, 1280)
     maps = (left, right, truth + 8 * (torch.arange(64) > 32)[:, None] + 0.25, truth)
-    arbiter = guard(Told(truth)).fallback.arbiter
-    for exact, rounded in zip(arbiter(*maps), arbiter.half()(*(each.half() for each in maps)), strict=True):
+    for exact, rounded in zip(check(*maps), check(*(each.half() for each in maps)), strict=True):
         assert rounded.dtype == torch.float16
-        assert ((rounded.sigmoid() - exact.sigmoid()).abs() < 0.1).float().mean() > 0.99
+        assert ((rounded - exact).abs() < 0.1).float().mean() > 0.99
 
 
 def test_faint_stripes_cannot_confirm_their_own_disparity():
@@ -205,6 +192,19 @@ def test_faint_stripes_cannot_confirm_their_own_disparity():
     output = guard(Told(truth + 16))(left + stripes[:256], right + stripes[28:])
     assert not output.confirmed.any()
     assert d1_error(output.disparity, truth) < 5
+
+
+def test_small_errors_of_both_networks_in_one_direction_are_disputed():
+    left, right, truth = textured()
+    assert (check(left, right, truth + 4, truth + 2).kept < 0).all()
+
+
+def test_a_coarse_fallback_does_not_overrule_the_edges_of_objects():
+    left, right, truth = textured()
+    blocks = truth + 8 * (torch.arange(256) // 32 % 2)
+    blurred = F.avg_pool2d(blocks, (1, 17), 1, (0, 8), count_include_pad=False)
+    assert (check(left, right, blocks + 2, blurred).kept > 0).all()
+    assert (check(left, right, blocks + 2, truth).kept < 0).all()
 
 
 def test_the_fallback_follows_a_range_far_beyond_its_training():

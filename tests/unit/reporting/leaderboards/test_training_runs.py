@@ -115,6 +115,7 @@ def test_tables_page_and_picture_show_the_range(merged):
     assert [[20, 1], [70, 1]] in [line.get_xydata().tolist() for line in axes.lines]
 
 
-@pytest.mark.parametrize(("command", "is_shown"), [("supcore defend --steps 3", False), ("snakemake run20", True)])
-def test_the_page_shows_a_training_command_only_if_it_still_runs(command, is_shown, merged):
-    assert (command in to_html(merged(training(20, made_by=command)), {})) == is_shown
+@pytest.mark.parametrize(("method", "is_shown"), [("", False), (" --method alternating", True)])
+def test_the_page_shows_a_training_command_only_if_it_names_its_method(method, is_shown, merged):
+    rows = merged(training(20, made_by=f"supcore defend --network anynet{method} -o run20.safetensors"))
+    assert ("supcore defend --network anynet" in to_html(rows, {})) == is_shown
