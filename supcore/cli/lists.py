@@ -8,7 +8,7 @@ import click
 
 from supcore.cli.common.options import PATH, chosen_device, examples
 from supcore.cli.common.streams import pluralize
-from supcore.errors import SupError
+from supcore.errors import SupError, known_names
 
 SIZES = ["256x640", "256x256"]  # the image sizes for which reference values are stored
 
@@ -69,7 +69,7 @@ def studies(name: str | None) -> None:
         return
 
     if name not in STUDIES:
-        raise SupError(f"{name}: unknown study; choose one of {', '.join(STUDIES)}")
+        raise SupError(f"{name}: unknown study; {known_names(name, list(STUDIES))}")
     study = find_study(name, {})
     click.echo((inspect.getdoc(study) or "").replace("``", "`"))
     for key, rule in study.keys.items():

@@ -43,11 +43,14 @@ class CorruptionScores(DerivedStudy):
 
     The scores are computed from the table of the corruption study, and are enabled together with that study.
 
-    The table has a row for each ``dataset``, ``network`` and ``corruption``, and a row "mean". With E for the error
-    averaged over the severities, and C for the clean error (``d1``, ``epe``), ``…_ce`` is E as a percentage of the
-    baseline network's E, and ``…_relative_ce`` the same for E − C. ``d1_resilience`` is 100 − E as a percentage of 100
-    − C, and ``epe_increase`` is E − C as a percentage of C. ``d1_change`` and ``epe_change`` are the errors against the
-    clean prediction, not relative changes.
+    Each row is one ``dataset``, ``network`` and ``corruption``, or the "mean" of all corruptions. Let C be the clean
+    error (``d1``, ``epe``), and E the error averaged over the severities. The other columns are:
+
+    - ``…_ce``: E as a percentage of the baseline network's E.
+    - ``…_relative_ce``: E − C as a percentage of the baseline network's E − C.
+    - ``d1_resilience``: 100 − E as a percentage of 100 − C.
+    - ``epe_increase``: E − C as a percentage of C.
+    - ``d1_change``, ``epe_change``: the errors against the clean prediction, not relative changes.
     """
 
     keys = {}

@@ -29,8 +29,11 @@ class Finetuning(Study):
 
     The study is computed from the transfer table, in which both versions of a network are targets and sources.
 
-    The column ``condition`` is "before" for the original network, and "finetuned_original" or "finetuned_new" for the
-    fine-tuned one under the original or the new SUPs.
+    The column ``condition`` has three values:
+
+    - "before": the original network.
+    - "finetuned_original": the fine-tuned network under the original SUPs.
+    - "finetuned_new": the fine-tuned network under new SUPs.
     """
 
     keys = {
